@@ -20,7 +20,7 @@ func (c *core) newClusterConfig() *clusterconfig.Service {
 		},
 		Follower: c.follower, Calls: c.calls, Nodes: c.view.Nodes, IsAlone: c.member.IsAlone, PlainReplication: c.plainReplication,
 		SettingsFile: c.cfg.SettingsFile, Installation: c.cfg.installation(), Preview: c.newPreviewer().Preview,
-		EncryptedBefore: c.noteEncryption(),
+		EncryptedBefore: c.noteEncryption(), OutOfRange: c.cfg.SettingsOutOfRange,
 	})
 	c.objects.ConfirmPlaintextWith(s.AwaitPeers)
 	return s

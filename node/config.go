@@ -453,6 +453,9 @@ type Config struct {
 	// field overrides the cluster's value. A field without a source overrides it unless the field is zero.
 	SettingSources map[string]string
 
+	// SettingsOutOfRange holds, by key, the values from flags, variables and files that health reports as out of range.
+	SettingsOutOfRange map[string]admin.OutOfRange
+
 	// SettingCopies hold the contents of SettingsFile and SettingFiles, as CopySettingFiles read them before the
 	// process dropped its privileges. A backup uses such a copy if the process can no longer read the file.
 	SettingCopies []admin.BackupFile

@@ -10,9 +10,9 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/partstore/partstore/internal/front"
+	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/node/api/s3"
 	"github.com/partstore/partstore/node/api/servers"
 	"github.com/partstore/partstore/node/object"
@@ -84,16 +84,15 @@ func parseOrigin(setting, text string) (string, error) {
 		return "", nil
 	}
 	invalid := fmt.Errorf("%s must be http:// or https:// with a host name, an optional port and no path, such as https://storage.example.com", setting)
-	u, err := url.Parse(strings.ToLower(text))
-	if err != nil || u.Hostname() == "" || strings.TrimSuffix(strings.ToLower(text), "/") != u.Scheme+"://"+u.Host {
+	origin := units.NormalOrigin(text)
+	u, err := url.Parse(origin)
+	if err != nil || u.Hostname() == "" || origin != u.Scheme+"://"+u.Host || u.Scheme != "http" && u.Scheme != "https" {
 		return "", invalid
 	}
-	defaultPort, known := map[string]string{"http": "80", "https": "443"}[u.Scheme]
-	port, err := strconv.ParseUint(cmp.Or(u.Port(), defaultPort), 10, 16)
-	if !known || err != nil || port == 0 {
+	if port, err := strconv.ParseUint(cmp.Or(u.Port(), "1"), 10, 16); err != nil || port == 0 {
 		return "", invalid
 	}
-	return u.Scheme + "://" + strings.TrimSuffix(net.JoinHostPort(u.Hostname(), strconv.FormatUint(port, 10)), ":"+defaultPort), nil
+	return origin, nil
 }
 
 // websiteOrigin validates WebsiteURL, and returns it in the form of a browser's Origin header. It returns "" if

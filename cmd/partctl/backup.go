@@ -276,12 +276,10 @@ func writeDamagedCopies(w io.Writer, paths []string) {
 
 // onBackup makes cmd run on one backup of the directory in its argument, which is locked meanwhile.
 func (e *env) onBackup(cmd *cobra.Command, run func(context.Context, *nodebackup.Dir, *nodebackup.Manifest) error) *cobra.Command {
-	number := cmd.Flags().Int("backup", 0, "`number` of the backup, from \"partctl backup list\" (default: the newest)")
+	number := new(int)
+	declareBackupNumber(cmd, number)
 	cmd.Args = exactly("DIR")
 	cmd.RunE = e.offline(func(ctx context.Context, args []string) (err error) {
-		if cmd.Flags().Changed("backup") && *number < 1 {
-			return fmt.Errorf("%w: --backup must be a number from \"partctl backup list\"", errUsage)
-		}
 		d, err := nodebackup.Open(args[0])
 		if err != nil {
 			return err

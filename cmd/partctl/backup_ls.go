@@ -28,7 +28,7 @@ type backupQuery struct {
 }
 
 func (q *backupQuery) declare(cmd *cobra.Command, minArgs int) {
-	cmd.Flags().IntVar(&q.number, "backup", 0, "`number` of the backup, from \"partctl backup list\" (default: the newest)")
+	declareBackupNumber(cmd, &q.number)
 	cmd.Flags().StringVar(&q.Prefix, "prefix", "", "select the keys that start with this `text`")
 	refuseRepeats(cmd, "prefix")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
@@ -44,8 +44,6 @@ func (q *backupQuery) parse(cmd *cobra.Command, args []string) error {
 	q.dir = args[0]
 	q.Bucket, q.Key, _ = strings.Cut(strings.Join(args[1:], "/"), "/")
 	switch {
-	case cmd.Flags().Changed("backup") && q.number < 1:
-		return fmt.Errorf("%w: --backup must be a number from \"partctl backup list\"", errUsage)
 	case len(args) > 1 && q.Bucket == "", len(args) > 2 && q.Bucket != args[1]:
 		return fmt.Errorf("%w: %q is not a bucket name", errUsage, args[1])
 	case q.Bucket == "" && (q.Prefix != "" || q.Versions):

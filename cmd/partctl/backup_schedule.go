@@ -8,13 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/host/systemd"
+	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/backup/nodebackup"
 )
@@ -52,7 +52,7 @@ scheduler, such as cron, run "partctl backup create DIR --every 24h" instead.`,
 	}
 	flags := cmd.Flags()
 	s.given = flags.Changed
-	flags.DurationVar(&s.every, "every", 24*time.Hour, "interval: a number of hours that divides 24, or 168h for every Sunday")
+	flags.DurationVar(&s.every, "every", 24*time.Hour, "interval: daily, weekly (on Sunday), or a number of hours that divides 24")
 	flags.StringVar(&s.at, "at", "04:00", "local `time` of one of the runs")
 	flags.IntVar(&s.keep, "keep", 0, "keep this `number` of backups in DIR (default: as before)")
 	flags.StringVar(&s.then, "then", "", thenHelp)
@@ -129,10 +129,10 @@ func (s *backupScheduler) keepOmitted(old *systemd.BackupTimer, current *admin.B
 		old = &systemd.BackupTimer{Create: args}
 	}
 	dir = filepath.Clean(slices.Concat(args, old.Create)[0])
-	if every, err := time.ParseDuration(old.Option("every")); err == nil && !s.given("every") {
+	if every, err := units.ParseDuration(old.Option("every")); err == nil && !s.given("every") {
 		s.every = every
 	}
-	if keep, err := strconv.Atoi(old.Option("keep")); err == nil && !s.given("keep") {
+	if keep, err := units.ParseInt[int](old.Option("keep")); err == nil && !s.given("keep") {
 		s.keep = keep
 	}
 	if !s.given("at") {
@@ -225,7 +225,7 @@ func (s *backupScheduler) startTimer(ctx context.Context, c *admin.Client, expec
 }
 
 func (s *backupScheduler) timer(dir string) (t systemd.BackupTimer, err error) {
-	at, err := time.Parse("15:04", s.at)
+	at, err := units.ParseTimeOfDay(s.at)
 	if err != nil {
 		return t, fmt.Errorf("%w: invalid --at %q; use a time such as 23:30", errUsage, s.at)
 	}

@@ -3,10 +3,10 @@ package main
 import (
 	"fmt"
 	"io"
-	"strconv"
 
 	"github.com/partstore/partstore/internal/host/systemd"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -25,7 +25,7 @@ type shownTimer struct {
 }
 
 func describeTimer(t *systemd.BackupTimer) *shownTimer {
-	keep, _ := strconv.Atoi(t.Option("keep")) // 0 if it is absent
+	keep, _ := units.ParseInt[int](t.Option("keep")) // 0 if it is absent
 	return &shownTimer{Calendar: t.Calendar, Keep: keep, Then: t.Option("then")}
 }
 

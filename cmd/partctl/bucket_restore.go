@@ -86,10 +86,8 @@ func newBucketRestore(e *env) *cobra.Command {
 // parsePastTime refuses a time without a zone, because a wrong guess would be off by hours.
 func parsePastTime(flag, text string, now time.Time) (time.Time, error) {
 	text = strings.TrimSpace(text)
-	for _, layout := range []string{time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04:05Z0700", "2006-01-02T15:04Z07:00"} {
-		if t, err := time.Parse(layout, strings.ToUpper(text)); err == nil {
-			return t.UTC(), nil
-		}
+	if t, err := units.ParseTime(text); err == nil {
+		return t, nil
 	}
 	if d, err := units.ParseDuration(strings.TrimSuffix(text, "ago")); err == nil && d > 0 {
 		return now.Add(-d).UTC().Truncate(time.Millisecond), nil

@@ -4,13 +4,12 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"regexp"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -105,22 +104,18 @@ func irreversible(change admin.VersioningChange) (lines string) {
 	return lines
 }
 
-var retentionForm = regexp.MustCompile(`^(governance|compliance):([1-9][0-9]{0,8})([dy])$`)
-
 // parseRetention returns nil for "".
 func parseRetention(text string) (*admin.Retention, error) {
-	m := retentionForm.FindStringSubmatch(strings.ToLower(text))
+	mode, period, _ := strings.Cut(strings.ToLower(text), ":")
+	days, years := units.ParseCalendar(period)
 	switch {
 	case text == "":
 		return nil, nil
 	case strings.EqualFold(text, admin.RetentionNone):
 		return &admin.Retention{Mode: admin.RetentionNone}, nil
-	case m == nil:
-		return nil, fmt.Errorf("%w: invalid --default-retention %q; use governance or compliance with days or years, such as compliance:30d or governance:1y, or none", errUsage, text)
+	case !listed("governance compliance", mode) || days+years == 0:
+		return nil, fmt.Errorf("%w: invalid --default-retention %q; use governance or compliance with days or years, "+
+			"such as compliance:30d or governance:1y, or none", errUsage, text)
 	}
-	n, err := strconv.Atoi(m[2])
-	if m[3] == "y" {
-		return &admin.Retention{Mode: m[1], Years: n}, err
-	}
-	return &admin.Retention{Mode: m[1], Days: n}, err
+	return &admin.Retention{Mode: mode, Days: days, Years: years}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -73,14 +74,15 @@ The change applies on all nodes within seconds, and on an offline node when it
 returns. The command names the nodes that override it.
 
 If the change makes the cluster delete something, the command shows what would go,
-and asks first. In a script, it fails unless you add --yes.`
+and asks first. In a script, it fails unless you add --yes. On a terminal, it also
+asks before an extreme value.`
 
 func newConfigSet(e *env) *cobra.Command {
 	return e.changesSettings(parseSettingValues, &cobra.Command{
 		Use:   "set KEY VALUE | KEY=VALUE...",
 		Short: "Change settings on all nodes",
-		Long: `Set one or more cluster settings. If a value is invalid, nothing changes.
-Separate the items of a list with commas; they replace the whole list.` + configChangeHelp,
+		Long: `Set one or more cluster settings. If a value is invalid or out of range, nothing
+changes. Separate the items of a list with commas; they replace the whole list.` + configChangeHelp,
 		Example: `  partctl config set default_encryption true
   partctl config set gc_grace=30m base_domains=a.example.com,b.example.com
   partctl config set max_upload_age 7d --dry-run`,
@@ -102,7 +104,7 @@ func newConfigUnset(e *env) *cobra.Command {
 }
 
 func (e *env) changesSettings(parse func([]string) (admin.SettingsChange, error), cmd *cobra.Command) *cobra.Command {
-	yes := cmd.Flags().Bool("yes", false, "confirm a change that deletes something")
+	yes := cmd.Flags().Bool("yes", false, "confirm a change that deletes something, or an extreme value")
 	dryRun := cmd.Flags().Bool("dry-run", false, "check the change and show its effects, but change nothing")
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
 		change, err := parse(args)
@@ -111,7 +113,7 @@ func (e *env) changesSettings(parse func([]string) (admin.SettingsChange, error)
 		}
 		change.DryRun, change.Confirm = *dryRun, *yes
 		if !*dryRun && e.willAsk(*yes) {
-			if change.Confirm, err = e.confirmDeletions(ctx, c, change); err != nil {
+			if change.Confirm, err = e.confirmSettings(ctx, c, change); err != nil {
 				return err
 			}
 		}
@@ -124,14 +126,16 @@ func (e *env) changesSettings(parse func([]string) (admin.SettingsChange, error)
 	return cmd
 }
 
-// confirmDeletions asks about what a change would delete. It returns false if there is nothing to ask about.
-func (e *env) confirmDeletions(ctx context.Context, c *admin.Client, change admin.SettingsChange) (bool, error) {
+// confirmSettings asks about the warnings of a change, and about what it would delete. It reports whether deletions were confirmed.
+func (e *env) confirmSettings(ctx context.Context, c *admin.Client, change admin.SettingsChange) (bool, error) {
 	change.DryRun = true
 	preview, err := admin.ChangeSettings.Call(ctx, c, change)
-	if err != nil || len(preview.Deletes) == 0 {
+	concerns := slices.Concat(preview.Warnings, preview.Deletes)
+	if err != nil || len(concerns) == 0 {
 		return false, err
 	}
-	return e.approved(ctx, false, strings.Join(preview.Deletes, "\n"))
+	approved, err := e.approved(ctx, false, strings.Join(concerns, "\n"))
+	return approved && len(preview.Deletes) > 0, err
 }
 
 // settingKey also accepts the spelling of a flag or a variable.

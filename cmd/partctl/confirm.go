@@ -1,13 +1,10 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -70,18 +67,8 @@ func (e *env) confirm(cmd *cobra.Command, question string) error {
 }
 
 func (e *env) ask(ctx context.Context, in io.Reader, question string) error {
-	fmt.Fprintf(terminal.NewWriter(e.err), "%s [y/N] ", question)
-	answer := make(chan string, 1)
-	go func() { // Ctrl-C only cancels the context
-		line, _ := bufio.NewReader(in).ReadString('\n')
-		answer <- strings.ToLower(strings.TrimSpace(line))
-	}()
-	select {
-	case a := <-answer:
-		if a == "y" || a == "yes" {
-			return nil
-		}
-	case <-ctx.Done():
+	if !terminal.Confirm(ctx, in, e.err, question) {
+		return errDeclined
 	}
-	return errDeclined
+	return nil
 }

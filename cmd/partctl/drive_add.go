@@ -22,8 +22,9 @@ func newDriveAdd(e *env) *cobra.Command {
 		Use:   "add [NODE:]PATH",
 		Short: "Add a drive to a running node",
 		Long: `Add an empty directory as a new drive. PATH is its absolute path on the node,
-and the node's user must own it. The node remembers the drive, so store_dirs
-needs no change. Data is then rebalanced onto it.
+and the node's user must own it. As root on the node's machine, the command sees
+to that if an empty file system is mounted there. The node remembers the drive, so
+store_dirs needs no change. Data is then rebalanced onto it.
 
 If PATH holds a missing drive of the node, that drive is used again.
 
@@ -52,6 +53,14 @@ to the node on this machine. If it is interrupted, run it again.`,
 		q.Path = dir
 		if q.Node, err = e.nodeForDrive(ctx, c, cmp.Or(named, *node)); err != nil {
 			return err
+		}
+		if d := findNewDisk(ctx, c, q.Node, dir); d != nil {
+			if q.DryRun {
+				return e.previewGiving(d, admin.AddedDrive{Node: d.node, Dir: d.Dir})
+			}
+			if err := e.give(d); err != nil {
+				return err
+			}
 		}
 		added, err := admin.AddDrive.Call(ctx, c, q)
 		if err != nil {
@@ -152,6 +161,17 @@ func (e *env) replaceDrive(ctx context.Context, c *admin.Client, q admin.DriveRe
 		return fmt.Errorf(`%w: the new drive must be on node %s too; to use another node, run "partctl drive add" and "partctl drive remove"`, errUsage, terminal.Word(old.Node.Name))
 	}
 	q.Path = dir
+	if d := findNewDisk(ctx, c, old.Node.ID, dir); d != nil {
+		if q.DryRun {
+			return e.previewGiving(d, admin.ReplacedDrive{New: admin.AddedDrive{Node: d.node, Dir: d.Dir}})
+		}
+		if err := e.askFirst(ctx, yes, "This first gives "+d.Describe(d.user)+", so that the node can check it."); err != nil {
+			return err
+		}
+		if err := e.give(d); err != nil {
+			return err
+		}
+	}
 	repeated := old.Duty == "dead" && slices.ContainsFunc(drives, func(s listedDrive) bool { return s.Replaces == old.ID && s.isAt(dir) })
 	if q.Store = old.ID; !q.DryRun && !repeated && e.willAsk(yes) {
 		if err := e.askAboutReplacement(ctx, c, q, old); err != nil {

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/ops/health"
 )
@@ -76,17 +76,10 @@ func (e *env) eventsSince(ctx context.Context, c *admin.Client, since string, li
 // parseSince returns a function that reports whether an event happened before the value of --since.
 // A duration is compared with the age that the node reports, so the local clock does not matter.
 func parseSince(text string) (func(admin.Event) bool, error) {
-	for _, format := range []string{time.RFC3339, time.DateOnly} {
-		if at, err := time.Parse(format, text); err == nil {
-			return func(e admin.Event) bool { return e.Time.Before(at.Truncate(time.Second)) }, nil
-		}
+	if at, err := units.ParseDateOrTime(text); err == nil {
+		return func(e admin.Event) bool { return e.Time.Before(at.Truncate(time.Second)) }, nil
 	}
-	age, err := time.ParseDuration(text)
-	if number, ok := strings.CutSuffix(text, "d"); ok {
-		var days uint64
-		days, err = strconv.ParseUint(number, 10, 16)
-		age = time.Duration(days) * 24 * time.Hour
-	}
+	age, err := units.ParseDuration(strings.TrimSuffix(text, "ago"))
 	if err != nil || age <= 0 {
 		return nil, fmt.Errorf("%w: invalid --since %q; use a duration (90m, 7d), a date (2026-03-01) or a time (2026-03-01T08:00:00Z)", errUsage, text)
 	}

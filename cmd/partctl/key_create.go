@@ -180,10 +180,7 @@ const expiresHelp = "`time` until the key expires, such as 12h or 30d, or a date
 
 // parseExpiry reads a duration from now, a date or an RFC 3339 time.
 func parseExpiry(text string, now time.Time) (time.Time, error) {
-	at, err := time.Parse(time.RFC3339, text)
-	if err != nil {
-		at, err = time.Parse(time.DateOnly, text)
-	}
+	at, err := units.ParseDateOrTime(text)
 	if err != nil {
 		d, err := units.ParseDuration(text)
 		if err != nil {

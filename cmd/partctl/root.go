@@ -72,9 +72,7 @@ func runWithInput(ctx context.Context, args []string, in io.Reader, out, stderr 
 	checked := &checkedWriter{to: out}
 	e := &env{in: in, out: terminal.NewWriter(checked), raw: out, err: stderr, getenv: getenv, output: formTable}
 	root := newRoot(e)
-	cliflag.Extend(root, getenv("HOME"))
-	root.SetArgs(args)
-	err := root.ExecuteContext(admin.WithAccount(ctx, cmp.Or(getenv("SUDO_USER"), getenv("USER"))))
+	_, err := cliflag.Execute(admin.WithAccount(ctx, cmp.Or(getenv("SUDO_USER"), getenv("USER"))), root, args, getenv("HOME"))
 	if err == nil && checked.err != nil {
 		err = fmt.Errorf("the command has finished, but its output is incomplete: %w", checked.err)
 	}
@@ -161,7 +159,7 @@ func group(name, short string, commands ...*cobra.Command) *cobra.Command {
 // command refuses what is none of a group's commands; those are looked up before.
 func command(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		known, advice := cliflag.Names(cmd.Root()), suggest(cmd, args)
+		known, advice := cliflag.Names(cmd.Root()), suggest(cmd, args)+cliflag.OtherProgram(cmd, args[0])
 		if advice != "" {
 			known = append(known, args[0])
 		}

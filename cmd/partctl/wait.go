@@ -1,16 +1,20 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/host/systemd"
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/ops/health"
@@ -35,7 +39,8 @@ data is being rebuilt or moved, also print the bytes and time that are left.
   upgraded  all nodes run the same release, and the cluster uses its version
 
 The exit status is 3 if the state is not reached within --timeout. The command
-keeps retrying while the node is unreachable.`,
+keeps retrying while the node is unreachable. If the systemd service of this
+machine has stopped, it says why.`,
 		Example: `  partctl wait
   partctl wait --for clean --timeout 2h`,
 		Args: exactly(),
@@ -100,24 +105,31 @@ func (e *env) wait(ctx context.Context, state string, timeout time.Duration, wor
 	polling, stop := context.WithTimeout(ctx, timeout) // does not interrupt a request, so --timeout 0 checks once
 	defer stop()
 	var last []string
-	var lastWork string
+	var lastWork, stopped string
 	var workShown time.Time
 	for range polls(polling, waitPoll) {
 		look, cancel := context.WithTimeout(ctx, lookTimeout)
 		waits, err := missing(look)
 		cancel()
+		if errors.Is(err, syscall.ECONNREFUSED) && isHere(cmp.Or(e.address, e.getenv(addressEnv), defaultAddress)) {
+			stopped = cmp.Or(systemd.WhyStopped(ctx), stopped) // a service that fails again and again is active in between
+		} else {
+			stopped = ""
+		}
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case errors.Is(err, admin.ErrUnauthorized), errors.Is(err, admin.ErrInvalid):
 			return err
+		case stopped != "":
+			waits = []string{err.Error(), "on this machine, " + stopped}
 		case err != nil:
 			waits = []string{err.Error()}
 		case len(waits) == 0:
 			return e.print(waited{Reached: true, WaitsFor: []string{}}, func(w io.Writer) { fmt.Fprintf(w, "The cluster is %s.\n", state) })
 		}
 		if e.output != formJSON && !slices.Equal(waits, last) {
-			fmt.Fprintln(e.err, "Waiting for:", strings.Join(waits, "; "))
+			fmt.Fprintln(terminal.NewWriter(e.err), "Waiting for:", strings.Join(waits, "; "))
 			lastWork, workShown = "", time.Time{}
 		}
 		last = waits

@@ -44,7 +44,8 @@ func (v value) usedPaths() (used []usedPath) {
 // accessProblems lists the files and directories of a value that the service could not use.
 func (s *service) accessProblems(v value) (problems []string) {
 	for _, u := range v.usedPaths() {
-		hidden, denied := s.sandboxProblem(u.path, u.write), s.isDenied(u)
+		_, isNew := s.account.newDiskAt(u) // the command gives it to the service
+		hidden, denied := s.sandboxProblem(u.path, u.write), s.isDenied(u) && !isNew
 		if (denied || hidden != "" && u.file != "") && u.mayBeShared() {
 			problems = append(problems, fmt.Sprintf("%s: the service cannot write to %s, which other programs may use; %s", u.key, u.path, s.dedicatedDirectory(u)))
 			continue

@@ -32,7 +32,9 @@ type settingsChange struct {
 
 	report    []string
 	changed   bool
-	allNodes  bool // the node cannot reach its peers until they have the change too
+	allNodes  bool    // the node cannot reach its peers until they have the change too
+	tooLate   bool    // all edits are of settings that apply only when a cluster or a node is created
+	disks     []value // those whose new disks the service gets
 	warnings  []string
 	remaining []string // errors that the file had before, and still has
 }
@@ -47,6 +49,11 @@ func changeSettings(cmd *cobra.Command, path string, edits []edit, environ []str
 	}
 	for _, line := range c.report {
 		fmt.Fprintln(cmd.OutOrStdout(), line)
+	}
+	if c.service != nil {
+		if err := c.service.account.takeNewDisks(cmd.OutOrStdout(), c.disks); err != nil {
+			return fmt.Errorf("the change was saved, but the service cannot use a new disk yet: %w", err)
+		}
 	}
 	for _, warning := range c.warnings {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", terminal.Line(warning))
@@ -63,6 +70,8 @@ func (c *settingsChange) nextStep() string {
 	switch {
 	case !c.changed:
 		return terminal.Word(c.path) + " was not changed."
+	case c.tooLate:
+		return saved + "The change has no effect on this cluster."
 	case c.allNodes:
 		return saved + "Nodes that differ in peer_tls or cluster_secret cannot reach each other. Make the same change on every node, stop all of them, and then start them."
 	case c.service == nil:
@@ -82,7 +91,7 @@ func (c *settingsChange) make(old []byte) ([]byte, error) {
 			return nil, fmt.Errorf("%s was not changed: %w", c.path, err)
 		}
 		if _, known := settingNamed(e.name); !known && len(replaced) == 0 {
-			return nil, fmt.Errorf(`%w: unknown setting %.100q ("partd serve --help" lists the settings)`, errUsage, e.name)
+			return nil, fmt.Errorf(`%w: unknown setting %s ("partd serve --help" lists the settings)`, errUsage, settingNames().Quote(e.name))
 		}
 		file, c.report = edited, append(c.report, e.describe(replaced))
 	}
@@ -99,11 +108,23 @@ func (c *settingsChange) make(old []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%s was not changed, because the node could not work with the change:\n%s\nFix that and repeat the command, or add --force to save it anyway", c.path, strings.Join(obstacles, "\n"))
 	}
 	c.allNodes = before.hasCluster && !standsAlone(before.config.node) && !before.config.node.SamePeerSecurity(after.config.node)
+	c.tooLate = after.hasCluster && !slices.ContainsFunc(c.edits, func(e edit) bool { return clustersettings.CreationAdvice(e.name) == "" })
+	c.disks = c.valuesWithDisks(before, after)
 	c.remaining, c.warnings = after.errors, slices.Concat(notIn(after.warnings, before.warnings), obstacles, c.cautions(before, after))
 	if after.config.node.DataDir == "" && c.service == nil { // the node may get it as a flag
 		c.remaining, c.warnings = nil, append(c.warnings, `the file has no data_dir, so only the change was checked; run "partd config check" with the flags of the node`)
 	}
 	return file, nil
+}
+
+// valuesWithDisks returns the values that the change has set, or all if the machine has never had a node. On any other, an empty
+// disk may stand in for a lost one, which is a matter for "partd replace-drive".
+func (c *settingsChange) valuesWithDisks(before, after verdict) []value {
+	dir := after.config.node.DataDir
+	if _, found, err := datadir.FindTrace(dir); !found && err == nil && !before.hasCluster && datadir.LacksIdentity(dir) {
+		return after.values
+	}
+	return slices.DeleteFunc(slices.Clone(after.values), func(v value) bool { return c.editOf(v) < 0 })
 }
 
 // describe says what an edit did to the entries that it replaced.
@@ -234,8 +255,8 @@ func (c *settingsChange) cautions(before, after verdict) (warnings []string) {
 			whose = "the service"
 		}
 		warnings = append(warnings, addressCautions(v, before.values)...)
-		if v.key == "scheme" && after.hasCluster {
-			warnings = append(warnings, `scheme: this setting applies only to a new cluster; to change the scheme of this one, use "partctl scheme set"`)
+		if advice := clustersettings.CreationAdvice(v.key); advice != "" && after.hasCluster && c.edits[i].values != nil {
+			warnings = append(warnings, v.key+": "+advice)
 		}
 		if v.cluster && v.origin == clustersettings.SourceFile && after.hasCluster {
 			warnings = append(warnings, v.key+`: this node will ignore the cluster's value; "partctl config set" changes all nodes`)

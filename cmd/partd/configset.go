@@ -22,8 +22,12 @@ import (
 const editHelp = `
 
 The command checks the resulting settings, and changes nothing if the change would
-make them invalid. Unless you add --force, it also refuses a file or port that the
-service may not use, and the loss of all current sealing_keys.
+make them invalid, or a new value is out of range. Unless you add --force, it also
+refuses a file or port that the service may not use, and the loss of all current
+sealing_keys, and on a terminal it asks before an extreme value.
+
+As root, it gives the service each empty file system that is mounted at a directory
+that you set. Before the node's first start, it does so for all its directories.
 
 Comments, owner and mode are kept. The change takes effect when you restart the
 node. If the file has other errors, the change is saved, the errors are listed,
@@ -57,7 +61,7 @@ func newConfigUnset(environ []string) *cobra.Command {
 
 func editCommand(environ []string, parse func(args []string, stdin io.Reader, home string) ([]edit, error), cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().String(configFlag, "", "YAML `file` to change (env: "+configEnv+") (default "+systemd.SettingsFile+")")
-	force := cmd.Flags().Bool("force", false, "save a valid change even if the node could not work with it yet")
+	force := cmd.Flags().Bool("force", false, "save a valid change even if it is extreme, or the node could not work with it yet")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		edits, err := parse(args, cmd.InOrStdin(), homeOf(environ))
 		if err != nil {
@@ -72,6 +76,9 @@ func editCommand(environ []string, parse func(args []string, stdin io.Reader, ho
 		}
 		if path == "" {
 			return fmt.Errorf("%w: name the settings file with --config; the default, %s, applies only if it exists and %s is not set", errUsage, systemd.SettingsFile, envName("data_dir"))
+		}
+		if err := checkRanges(cmd, edits, *force); err != nil {
+			return err
 		}
 		return changeSettings(cmd, path, edits, environ, *force)
 	}
@@ -146,9 +153,28 @@ func parseAssignments(args []string, stdin io.Reader, home string) (edits []edit
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", e.name, err)
 		}
+		if !s.secret {
+			e.values = s.canonical(e.values)
+		}
 		edits = append(edits, e)
 	}
 	return edits, nil
+}
+
+// canonical returns values in the spelling that partd prints, which earlier releases read too. It leaves invalid ones as they are.
+func (s setting) canonical(values []string) []string {
+	text := value{setting: s, text: strings.Join(values, ",")}.canonicalWord()
+	if on, err := units.ParseBool(text); s.key == "backup_dir" && err == nil && !on {
+		text = "off"
+	}
+	var c serveConfig
+	if s.Set(&c, text) != nil || s.Get(&c) == "" {
+		return values
+	}
+	if strings.HasPrefix(s.kind, "list") {
+		return settingtype.Items(s.Get(&c))
+	}
+	return []string{s.Get(&c)}
 }
 
 func readValue(stdin io.Reader) (string, error) {

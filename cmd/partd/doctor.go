@@ -24,7 +24,7 @@ To check nodes that are running, use "partctl doctor".`,
 		Args: noArgs,
 	}
 	addSettingFlags(cmd.Flags())
-	return asPackagedService(cmd, environ, func(cmd *cobra.Command, environ []string) error {
+	return asPackagedService(cmd, environ, func(string) bool { return false }, func(cmd *cobra.Command, environ []string) error {
 		cfg, err := configure(cmd.Flags(), environ)
 		if err != nil {
 			return err

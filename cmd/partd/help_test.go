@@ -80,6 +80,9 @@ func TestSettingsReferenceIsCurrent(t *testing.T) {
 			byDefault = "`" + text + "`"
 		}
 		fmt.Fprintf(&b, "### %s\n\n%s%s.\n\n- Value: %s\n", s.key, strings.ToUpper(help[:1]), help[1:], s.kind)
+		if valid, usual := s.within.Valid(), s.within.Usual(); valid != "" {
+			fmt.Fprintf(&b, "- Range: %s\n", strings.TrimSuffix(valid+"; usually "+usual, "; usually "))
+		}
 		if byDefault != "" {
 			fmt.Fprintf(&b, "- Default: %s\n", byDefault)
 		}

@@ -29,7 +29,8 @@ token with "partctl node invite". A node that has lost its data directory rejoin
 with the drives in store_dirs, and keeps their data.
 
 As root on a machine with the systemd unit, the command enables and starts the
-service, and waits until the node has joined. Change the node's settings first,
+service, and waits until the node has joined. It gives the service the node's
+drives if they are empty, mounted file systems. Change the node's settings first,
 with "partd config set". It is safe to repeat the command.
 
 Otherwise, or with a data directory or settings file that is not the service's,

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,8 +34,6 @@ const (
 	joinProgress = 5 * time.Second
 )
 
-const readJournal = "journalctl -u " + systemd.Unit + " -n 20"
-
 // serviceToJoin returns the service that root's join command is meant for, or nil if the command
 // is for a node with other settings or another data directory.
 func serviceToJoin(cmd *cobra.Command, environ []string) *service {
@@ -63,14 +62,14 @@ func (s *service) join(cmd *cobra.Command, environ []string, address, token stri
 	if token == "" {
 		return errNoToken
 	}
-	cfg, err := s.joinSettings(cmd, environ)
+	cfg, values, err := s.joinSettings(cmd, environ)
 	if err != nil {
 		return err
 	}
 	outcome := "is already a member of"
 	if !datadir.HasCluster(cfg.node.DataDir) {
 		outcome = "has joined"
-		if err := s.invite(cmd, cfg, address, token); err != nil {
+		if err := s.invite(cmd, cfg, values, address, token); err != nil {
 			return err
 		}
 	}
@@ -128,19 +127,19 @@ func (s *service) settings(cmd *cobra.Command, environ []string) (cfg serveConfi
 }
 
 // joinSettings is settings, but also refuses files and directories that a new node could not use.
-func (s *service) joinSettings(cmd *cobra.Command, environ []string) (serveConfig, error) {
+func (s *service) joinSettings(cmd *cobra.Command, environ []string) (serveConfig, []value, error) {
 	cfg, values, err := s.settings(cmd, environ)
 	if err != nil {
-		return cfg, err
+		return cfg, nil, err
 	}
 	var problems []string
 	for _, v := range values {
 		problems = append(problems, s.accessProblems(v)...)
 	}
 	if len(problems) > 0 && !datadir.HasCluster(cfg.node.DataDir) {
-		return cfg, errors.New(strings.Join(problems, "\n"))
+		return cfg, nil, errors.New(strings.Join(problems, "\n"))
 	}
-	return cfg, nil
+	return cfg, values, nil
 }
 
 // missedSettings returns the given values that the service does not have, as arguments of
@@ -160,13 +159,16 @@ func missedSettings(given, service []value) (assignments []string) {
 }
 
 // invite saves what the service needs to join. It changes nothing unless the cluster accepts the token.
-func (s *service) invite(cmd *cobra.Command, cfg serveConfig, address, token string) (err error) {
+func (s *service) invite(cmd *cobra.Command, cfg serveConfig, values []value, address, token string) (err error) {
 	if len(cfg.node.Seeds) > 0 && cfg.node.BootstrapExpect > 0 {
 		return errors.New("with seeds and bootstrap_expect, the service could bootstrap a new cluster; first run: partd config unset seeds bootstrap_expect")
 	}
 	if cfg.node, err = accept(cmd, cfg.node, address, token); cmd.Context().Err() != nil {
 		return errors.New("interrupted; nothing was changed")
 	} else if err != nil {
+		return err
+	}
+	if err := s.account.takeNewDisks(cmd.OutOrStdout(), values); err != nil {
 		return err
 	}
 	c, got := cfg.node, secretsToSave(cfg.node)
@@ -222,7 +224,8 @@ func awaitMember(cmd *cobra.Command, c node.Config) error {
 			waits = errors.New("another node responds at " + c.AdminListen)
 		}
 		if s := findService(ctx); s != nil && s.properties["ActiveState"] != "active" {
-			return fmt.Errorf("the service has stopped. To see why, run: %s\nFix that, and run the join command again", readJournal)
+			why := cmp.Or(systemd.WhyStopped(ctx), "the service has stopped. To see why, run: "+systemd.ReadJournal)
+			return fmt.Errorf("%s\nFix that, and run the join command again", why)
 		}
 		if waits == nil {
 			return nil
@@ -235,7 +238,8 @@ func awaitMember(cmd *cobra.Command, c node.Config) error {
 			fmt.Fprintln(cmd.ErrOrStderr(), "waiting:", terminal.Line(shown))
 		}
 		if tick.Sleep(ctx, joinPoll) != nil {
-			return fmt.Errorf("stopped waiting before the node was ready. The service keeps trying; run the join command again to wait for it, or read its log: %s", readJournal)
+			return errors.New("stopped waiting before the node was ready. The service keeps trying; " +
+				"run the join command again to wait for it, or read its log: " + systemd.ReadJournal)
 		}
 	}
 }

@@ -1,17 +1,22 @@
 package main
 
 import (
+	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testcli"
 )
 
 func TestUsageErrorsRepeatNoSecret(t *testing.T) {
 	const secret = "Zk3q9XwT_b7Lm2Rv"
+	placeholder := regexp.MustCompile(`\bS\b`)
 	for _, line := range []string{
 		"config check -S", "config check --S", "config check S", "config set cluster_secret -S",
+		"config unset --config " + writeFile(t, "") + " S", "S --help", "help S",
 		"server -S", "server --S", "server ---S", "mc admin user add a ann -S", "mc --S",
 	} {
-		status, stdout, stderr := partd(t, nil, strings.Fields(strings.Replace(line, "S", secret, 1))...)
+		status, stdout, stderr := partd(t, nil, strings.Fields(placeholder.ReplaceAllString(line, secret))...)
 		if status == 0 || strings.Contains(stdout+stderr, secret[2:10]) {
 			t.Errorf("%s: exit status %d: %s%s", line, status, stdout, stderr)
 		}
@@ -45,4 +50,22 @@ func TestFlagsThatAreNoSecretsAreNamed(t *testing.T) {
 			t.Errorf("%s %s: %s", command, flag, stderr)
 		}
 	}
+}
+
+func TestUnknownCommandsFailAndAreNamed(t *testing.T) {
+	testcli.OtherProgramsKnow(t, commandTree())
+	for line, says := range map[string]string{
+		"lifecycle list --bucket a": `run "partctl lifecycle"`, "config list": `run "partctl config list"`, "start --help": `"start"`,
+	} {
+		if status, _, stderr := partd(t, nil, strings.Fields(line)...); status != exitUsage || !strings.Contains(stderr, says) {
+			t.Errorf("%s: exit status %d, want %q in: %s", line, status, says, stderr)
+		}
+	}
+}
+
+func TestEveryFlagExplainsABadValue(t *testing.T) {
+	testcli.FlagsExplainBadValues(t, commandTree(), func(args []string) string {
+		_, stdout, stderr := partd(t, nil, args...)
+		return stdout + stderr
+	})
 }

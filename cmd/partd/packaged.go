@@ -103,8 +103,11 @@ func adoptService(cmd *cobra.Command, environ []string, shown string) (_ []strin
 }
 
 // asPackagedService is withServiceSettings for a command that writes to the node's directories. If
-// root runs it with the package's settings, it continues as the account of the service.
-func asPackagedService(cmd *cobra.Command, environ []string, run func(cmd *cobra.Command, environ []string) error) *cobra.Command {
+// root runs it with the package's settings, it continues as the account of the service. That account first gets
+// the new disks of each setting whose directories this run fills.
+func asPackagedService(
+	cmd *cobra.Command, environ []string, fills func(key string) bool, run func(cmd *cobra.Command, environ []string) error,
+) *cobra.Command {
 	adopt := withServiceSettings(cmd, environ, run).PreRunE
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		named := cmd.Flags().Changed(configFlag)
@@ -115,6 +118,11 @@ func asPackagedService(cmd *cobra.Command, environ []string, run func(cmd *cobra
 			return nil
 		}
 		if s := findService(cmd.Context()); s.reads(systemd.SettingsFile) {
+			values, _ := resolve(cmd.Flags(), s.environ) // run reports the error
+			values = slices.DeleteFunc(values, func(v value) bool { return !fills(v.key) })
+			if err := s.account.takeNewDisks(cmd.OutOrStdout(), values); err != nil {
+				return err
+			}
 			return s.account.become()
 		}
 		cfg, err := readSettings(cmd.Flags(), environ)

@@ -39,7 +39,8 @@ run it again.`,
 	}
 	addSettingFlags(cmd.Flags())
 	confirmed := cmd.Flags().String("confirm", "", "proceed; the value is the cluster `ID` that the command prints without this flag")
-	return asPackagedService(cmd, environ, func(cmd *cobra.Command, environ []string) error {
+	fills := func(key string) bool { return key == "data_dir" && *confirmed != "" }
+	return asPackagedService(cmd, environ, fills, func(cmd *cobra.Command, environ []string) error {
 		cfg, err := readSettings(cmd.Flags(), environ)
 		if err != nil {
 			return err

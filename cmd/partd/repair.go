@@ -30,7 +30,8 @@ with the same settings as "partd serve".`,
 	}
 	addSettingFlags(cmd.Flags())
 	newDrive := cmd.Flags().Bool("new-drive", false, "replace the lost \"store\" directory in the data directory, or the node's last drive, with an empty one")
-	return asPackagedService(cmd, environ, func(cmd *cobra.Command, environ []string) error {
+	fills := func(key string) bool { return key == "store_dirs" && *newDrive }
+	return asPackagedService(cmd, environ, fills, func(cmd *cobra.Command, environ []string) error {
 		cfg, err := readSettings(cmd.Flags(), environ)
 		if err != nil {
 			return err

@@ -103,7 +103,7 @@ func replaceDrive(cmd *cobra.Command, environ []string, q replace.Request) error
 		c.Service = &replace.Service{Enabled: systemd.Run(cmd.Context(), "is-enabled", systemd.Unit) == nil, Running: !s.stopped()}
 	}
 	c.Node = cfg
-	c.User = replace.User{Name: user.name, UID: user.uid, GID: user.gid, Do: user.do}
+	c.User = replace.User{User: user.diskUser(), Do: user.do}
 	c.Invite = func(address, token string) error {
 		invited, err := accept(cmd, cfg, address, token)
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/host/installed"
 	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/minio/miniocompat"
 )
@@ -141,7 +142,7 @@ func addSettingFlags(flags *pflag.FlagSet) {
 				s.help, envName(s.key+fileSuffix), envName(s.key)))
 			continue
 		}
-		help := fmt.Sprintf("%s (%s) (env: %s)", s.help, s.kind, envName(s.key))
+		help := fmt.Sprintf("%s (%s) (env: %s)", s.help, strings.TrimSuffix(s.kind+", "+s.within.Valid(), ", "), envName(s.key))
 		if def := s.Get(&defaults); def != "" {
 			help += fmt.Sprintf(" (default %s)", def)
 		}
@@ -231,7 +232,7 @@ func assemble(values []value) (serveConfig, error) {
 	var c serveConfig
 	var errs []error
 	c.node.ShownSettings, c.node.OtherSettings = map[string]string{}, map[string]string{}
-	c.node.SettingSources = map[string]string{}
+	c.node.SettingSources, c.node.SettingsOutOfRange = map[string]string{}, map[string]admin.OutOfRange{}
 	for _, v := range values {
 		c.recordOrigin(v)
 		c.suspicions = append(c.suspicions, v.suspicions...)
@@ -242,6 +243,7 @@ func assemble(values []value) (serveConfig, error) {
 			continue
 		}
 		c.node.ShownSettings[v.key] = v.shown()
+		c.noteRange(v)
 		if v.key == provisionKey {
 			c.provision = provisionSource{isPath: v.fromFile, environ: v.environ}
 		}

@@ -46,9 +46,7 @@ func run(ctx context.Context, args []string, std stdio, environ []string) int {
 	defer context.AfterFunc(ctx, stop)() // back to the default action
 
 	root := newRoot(std, environ)
-	cliflag.Extend(root, homeOf(environ))
-	root.SetArgs(args)
-	cmd, err := root.ExecuteContextC(ctx)
+	cmd, err := cliflag.Execute(ctx, root, args, homeOf(environ))
 	if status, ok := errors.AsType[childExitError](err); ok {
 		return int(status)
 	}
@@ -88,6 +86,9 @@ Exit status: 0 success, 1 error, 2 invalid command line, 4 refused as unsafe.`,
 	root.SetOut(terminal.NewWriter(std.out))
 	root.SetErr(std.err)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if words := cmd.Flags().Args(); cmd.HasSubCommands() && len(words) > 0 {
+			return noArgs(cmd, words) // the flag belongs to a command that does not exist
+		}
 		return fmt.Errorf("%w: %w; see %q", errUsage, cliflag.WithoutSecret(cmd, err), cmd.CommandPath()+" --help")
 	})
 	root.AddCommand(
@@ -115,7 +116,8 @@ Exit status: 0 success, 1 error, 2 invalid command line, 4 refused as unsafe.`,
 
 func noArgs(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return fmt.Errorf("%w: unexpected %s; see %q", errUsage, cliflag.Names(cmd.Root()).Quote(args[0]), cmd.CommandPath()+" --help")
+		return fmt.Errorf("%w: unexpected %s; see %q%s",
+			errUsage, cliflag.Names(cmd.Root()).Quote(args[0]), cmd.CommandPath()+" --help", cliflag.OtherProgram(cmd, args[0]))
 	}
 	return nil
 }

@@ -40,6 +40,7 @@ type setting struct {
 	secret bool
 	// cluster settings are declared in package clustersettings, which also lists the keys of all others.
 	cluster bool
+	within  settingtype.Range
 	field
 }
 
@@ -99,7 +100,8 @@ var settings = []setting{
 	{key: "seeds", kind: "list of host:port", help: "gossip addresses of the nodes to join; a DNS name can resolve to several nodes, and the list can include this node; an existing member also tries the last known addresses of the other nodes",
 		field: settingtype.List(func(c *serveConfig) *[]string { return &c.node.Seeds })},
 	{key: "bootstrap_expect", kind: "count", help: "number of nodes that bootstrap a new cluster together; ignored once the node is in a cluster; default: a node with seeds waits to join their cluster, and a node without seeds bootstraps its own",
-		field: count(func(c *serveConfig) *int { return &c.node.BootstrapExpect })},
+		within: settingtype.Range{Min: "1", High: "100"},
+		field:  count(func(c *serveConfig) *int { return &c.node.BootstrapExpect })},
 	{key: "scheme", kind: "k+m or auto", help: "erasure coding scheme of a new cluster, as data+parity chunks, such as 4+2; auto chooses one for the nodes and drives, up to 12+4, and widens it up to 4+2 as you add drives; use partctl scheme set to change it later",
 		field: field{
 			Set: func(c *serveConfig, s string) (err error) {
@@ -182,15 +184,24 @@ var settings = []setting{
 	{key: "trust_clock", kind: booleanKind, help: "end compliance locks at their date by the system clock, instead of extending them by the cluster's downtime; anyone who can set the clock ahead can then end them early; set the same value on every node",
 		field: settingtype.Boolean(func(c *serveConfig) *bool { return &c.node.TrustClock })},
 	{key: "registry_timeout", kind: "duration", help: "how long a request waits for the registry before it fails with status 503; twice as long while a faulty leader may be replaced, and up to six times as long while a drive is slow or spinning up, or the node is busy with many transfers",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.RegistryTimeout })},
+		within: settingtype.Range{Min: "100ms", Low: "1s", High: "1m", Max: "1h"},
+		field:  duration(func(c *serveConfig) *time.Duration { return &c.node.RegistryTimeout })},
 	{key: "election_timeout", kind: "duration", help: "approximate time that followers wait for the registry leader before they start an election; when responses are slow, nodes automatically wait up to five times as long",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.ElectionTimeout })},
-	{key: "gossip_probe_timeout", kind: "duration", help: "how long a gossip probe waits for another node, from 50ms to 1s; set it above the round trip between nodes, to the same value on all of them; detecting an offline node takes about 15 times as long",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.GossipProbeTimeout })},
+		within: settingtype.Range{Min: "50ms", Low: "200ms", High: "10s", Max: "5m"},
+		field:  duration(func(c *serveConfig) *time.Duration { return &c.node.ElectionTimeout })},
+	{key: "gossip_probe_timeout", kind: "duration",
+		help: "how long a gossip probe waits for another node; set it above the round trip between nodes, to the same value on all of " +
+			"them; detecting an offline node takes about 15 times as long",
+		within: settingtype.Range{Min: "50ms", Max: "1s"},
+		field:  duration(func(c *serveConfig) *time.Duration { return &c.node.GossipProbeTimeout })},
 	{key: "registry_snapshot_entries", kind: "count", help: "number of Raft log entries between registry snapshots; a node that falls much further behind resyncs from a snapshot",
-		field: count(func(c *serveConfig) *int { return &c.node.SnapshotEntries })},
-	{key: "registry_cache", kind: "size", help: "memory for caching the registry's database, such as 2GiB; at least 16MiB; default: 1/32 of the memory of the machine or container, from 64MiB to 4GiB, or 1/16 with less than 1GiB of memory",
-		field: size(func(c *serveConfig) *int { return &c.node.RegistryCache })},
+		within: settingtype.Range{Min: "16", Low: "1024", High: "1000000"},
+		field:  count(func(c *serveConfig) *int { return &c.node.SnapshotEntries })},
+	{key: "registry_cache", kind: "size",
+		help: "memory for caching the registry's database, such as 2GiB; default: 1/32 of the memory of the machine or container, " +
+			"from 64MiB to 4GiB, or 1/16 with less than 1GiB of memory",
+		within: settingtype.Range{Min: "16MiB", High: "64GiB"},
+		field:  size(func(c *serveConfig) *int { return &c.node.RegistryCache })},
 	{key: "backup_dir", kind: "path", help: "directory for automatic registry backups, ideally on another machine; created if missing; off disables backups; default: the backups directory in data_dir, where they take at most 5% of the drive",
 		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.BackupDir })},
 	clusterSetting("backup_interval"),
@@ -207,12 +218,14 @@ var settings = []setting{
 	clusterSetting("feed_total_limit"),
 	clusterSetting("replication_scan_interval"),
 	{key: "payload_memory", kind: "MiB", help: "memory for request and response bodies, such as 1GiB; a number without a unit is MiB; no single client can use all of it; requests wait for it in a queue; default: grows with the memory of the machine or container, from 128MiB with 512MiB to 768MiB with 6GiB, and is 1/32 of it above 24GiB, up to 8GiB",
-		field: mebibytes(func(c *serveConfig) *int { return &c.node.PayloadMemory })},
+		within: settingtype.Range{Min: "1MiB", Low: "16MiB", High: "64GiB", Max: "512GiB"},
+		field:  mebibytes(func(c *serveConfig) *int { return &c.node.PayloadMemory })},
 	clusterSetting("queue_timeout"),
 	clusterSetting("small_part_limit"),
 	clusterSetting("stall_timeout"),
 	{key: "drain_timeout", kind: "duration", help: "how long a node that is shutting down waits for running requests",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.DrainTimeout })},
+		within: settingtype.Range{Min: "1s", Low: "5s", High: "10m", Max: "1d"},
+		field:  duration(func(c *serveConfig) *time.Duration { return &c.node.DrainTimeout })},
 	{key: "access_log", kind: "off, errors, all or 1/N", help: "which client requests to write to the access log, as JSON lines; errors logs refused and failed requests; 1/N logs one in N requests and all errors",
 		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.AccessLog })},
 	{key: "access_log_path", kind: "path or -", help: "access log file, rotated at 100 MiB with ten files kept; - means standard output",
@@ -241,7 +254,7 @@ func clusterSetting(key string) setting {
 	if err != nil {
 		panic(err)
 	}
-	return setting{key: key, kind: declared.Kind, help: declared.Help, cluster: true, field: field{
+	s := setting{key: key, kind: declared.Kind, help: declared.Help, cluster: true, within: declared.Range, field: field{
 		Set: func(c *serveConfig, text string) error {
 			values := c.node.ClusterValues()
 			err := declared.Parse(values, text)
@@ -257,6 +270,10 @@ func clusterSetting(key string) setting {
 			return text
 		},
 	}}
+	if declared.Measure != nil {
+		s.Measure = func(c *serveConfig) settingtype.Quantity { return declared.Measure(c.node.ClusterValues()) }
+	}
+	return s
 }
 
 func flagName(key string) string { return strings.ReplaceAll(key, "_", "-") }
@@ -289,8 +306,10 @@ func negated(of func(*serveConfig) *bool) field {
 	}
 }
 
-func count(of func(*serveConfig) *int) field { return unsetIfZero(settingtype.Count(of)) }
-func size(of func(*serveConfig) *int) field  { return unsetIfZero(settingtype.Size(of)) }
+func count(of func(*serveConfig) *int) field     { return unsetIfZero(settingtype.Count(of)) }
+func size(of func(*serveConfig) *int) field      { return unsetIfZero(settingtype.Size(of)) }
+func mebibytes(of func(*serveConfig) *int) field { return unsetIfZero(settingtype.Mebibytes(of)) }
+
 func duration(of func(*serveConfig) *time.Duration) field {
 	return unsetIfZero(settingtype.Duration(of))
 }

@@ -153,13 +153,9 @@ func (v *value) checkLiteral() {
 
 // checkMeaning finds values that are valid, but rarely mean what they seem to.
 func (v *value) checkMeaning() {
-	number, notNumber := strconv.ParseInt(strings.TrimSpace(v.text), 10, 64)
+	_, notNumber := strconv.ParseInt(strings.TrimSpace(v.text), 10, 64)
 	on, notBool := units.ParseBool(v.text)
 	switch {
-	case v.key == "heal_bandwidth" && notNumber == nil && number > 0 && number < 1<<20:
-		v.suspect(refuseNever, "%d means %[1]d bytes per second, so healing will be very slow; add a unit, such as 64MiB", number)
-	case v.key == "payload_memory" && notNumber == nil && number >= 1<<20:
-		v.suspect(refuseNever, "%d means %[1]d MiB, not bytes; add a unit, such as 128MiB", number)
 	case v.key == "backup_dir" && v.text == "off":
 	case v.key == "backup_dir" && notBool == nil && !on && !exists(v.text):
 		v.text = "off"
@@ -193,26 +189,6 @@ func hasPort(address string) bool {
 func exists(path string) bool {
 	_, err := os.Lstat(path)
 	return !errors.Is(err, fs.ErrNotExist)
-}
-
-// mebibytes is a size that is stored in MiB. A number without a unit is MiB too.
-func mebibytes(of func(*serveConfig) *int) field {
-	f := count(of)
-	plain := f.Set
-	f.Set = func(c *serveConfig, s string) error {
-		if plain(c, s) == nil {
-			return nil
-		}
-		n, err := units.ParseBytes(s)
-		if err != nil {
-			return err
-		}
-		if n == 0 || n%(1<<20) != 0 {
-			return fmt.Errorf("%q is not a whole number of MiB, at least 1MiB", s)
-		}
-		return plain(c, strconv.FormatInt(n>>20, 10))
-	}
-	return f
 }
 
 func isRemote(path string) bool { return cliflag.CheckLocal(path) != nil }

@@ -60,7 +60,7 @@ func TestSuspiciousSettingsAreRefusedOnlyForNewNodes(t *testing.T) {
 		{"backup_dir: true", "file name", exitError},
 		{"backup_dir: offsite:partstore", "host or a URL", exitError},
 		{"heal_bandwidth: 100", "100 bytes per second", exitDone},
-		{"payload_memory: 134217728", "not bytes", exitDone},
+		{"payload_memory: 134217728", "134217728 MiB is out of range", exitDone},
 		{"admin_token: |\n  HIDDEN-0123456789\n", "line break", exitDone},
 		{"admin_token_file: " + writeFile(t, "\n"), "is empty", exitDone},
 		{"seeds: node1", "host:port", exitDone},

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -19,6 +20,7 @@ import (
 	"github.com/partstore/partstore/cmd/partload/load/analysis"
 	"github.com/partstore/partstore/cmd/partload/load/faults"
 	"github.com/partstore/partstore/cmd/partload/load/mix"
+	"github.com/partstore/partstore/internal/cliflag"
 )
 
 // options is what the flags and the environment say about a run.
@@ -130,10 +132,18 @@ func (o *options) complete(ctx context.Context, f *pflag.FlagSet, e env) error {
 	return o.Check()
 }
 
+// workloadWeight matches what follows NAME in NAME:WEIGHT, and also a weight that is invalid, for which mix.Load has a better message.
+var workloadWeight = regexp.MustCompile(`:[-+ \d.]*$`)
+
 // readMixes takes from the first mix what no flag has said.
 func (o *options) readMixes(f *pflag.FlagSet) (err error) {
 	if slices.Contains(load.Classic(), o.Workload) {
 		return nil
+	}
+	for item := range strings.SplitSeq(o.Workload, ",") {
+		if err := cliflag.CheckLocal(workloadWeight.ReplaceAllString(strings.TrimSpace(item), "")); err != nil {
+			return err
+		}
 	}
 	if o.Mixes, err = mix.Load(o.Workload); err != nil {
 		return err
@@ -141,7 +151,7 @@ func (o *options) readMixes(f *pflag.FlagSet) (err error) {
 	first := o.Mixes[0]
 	o.Rate = first.Rate
 	if !f.Changed("clients") {
-		o.Clients = cmp.Or(first.Clients, o.Clients)
+		o.Clients = cmp.Or(int(first.Clients), o.Clients)
 	}
 	if !f.Changed("nodes") {
 		o.Nodes = cmp.Or(first.Nodes, o.Nodes)

@@ -58,9 +58,7 @@ var (
 // run executes one command line and returns its exit status.
 func run(ctx context.Context, args []string, out, stderr io.Writer, getenv func(string) string) int {
 	cmd := newRoot(env{terminal.NewWriter(out), stderr, getenv, isTerminal(out)})
-	cliflag.Extend(cmd, getenv("HOME"))
-	cmd.SetArgs(args)
-	err := cmd.ExecuteContext(ctx)
+	_, err := cliflag.Execute(ctx, cmd, args, getenv("HOME"))
 	if errors.Is(err, errUsage) {
 		err = cliflag.Names(cmd).Hide(err, args)
 	}
@@ -100,7 +98,11 @@ func arguments(n int) cobra.PositionalArgs {
 			for _, arg := range args {
 				quoted = append(quoted, cliflag.Names(cmd.Root()).Quote(arg))
 			}
-			return fmt.Errorf("%w: %s; got the arguments %s", errUsage, cmd.UseLine(), quoted)
+			var advice string
+			if len(args) > 0 {
+				advice = cliflag.OtherProgram(cmd, args[0])
+			}
+			return fmt.Errorf("%w: %s; got the arguments %s%s", errUsage, cmd.UseLine(), quoted, advice)
 		}
 		return nil
 	}

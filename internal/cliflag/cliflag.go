@@ -10,21 +10,16 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"github.com/partstore/partstore/internal/units"
 )
 
-// Extend changes the flags of cmd and its subcommands. Durations accept days and weeks.
+// Extend changes the flags of cmd and its subcommands. Numbers, durations and booleans are read by package units.
 // Flags whose help names their value as a path expand a leading ~, which the shell leaves alone in --flag=~/x.
 // They refuse a URL or host:path, and so do the arguments that the usage line names as paths.
 func Extend(cmd *cobra.Command, home string) {
 	extend := func(f *pflag.Flag) {
 		switch placeholder, _ := pflag.UnquoteUsage(f); {
-		case f.Value.Type() == "duration":
-			f.Value = converted{f.Value, func(text string) (string, error) {
-				d, err := units.ParseDuration(text)
-				return d.String(), err
-			}}
+		case canonical[f.Value.Type()] != nil:
+			f.Value = converted{f.Value, canonical[f.Value.Type()]}
 		case slices.Contains(pathValues, placeholder):
 			f.Value = converted{f.Value, func(text string) (string, error) {
 				paths := []string{text}

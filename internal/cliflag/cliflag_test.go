@@ -1,6 +1,7 @@
 package cliflag
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -44,5 +45,19 @@ func TestExpandHome(t *testing.T) {
 		if got, _, err := ExpandHome(path, home); err == nil {
 			t.Errorf("ExpandHome(%q, %q) = %q, want an error", path, home, got)
 		}
+	}
+}
+
+func TestFlagsTakeWhatHasOneMeaning(t *testing.T) {
+	cmd := &cobra.Command{Use: "root", Run: func(*cobra.Command, []string) {}}
+	f := cmd.Flags()
+	keep, seed, pids := f.Int("keep", 0, ""), f.Uint64("seed", 0, ""), f.IntSlice("pid", nil, "")
+	on, short, every, rate := f.Bool("on", false, ""), f.Bool("short", false, ""), f.Duration("every", 0, ""), f.Float64("rate", 0, "")
+	args := strings.Fields("--keep 010 --seed 0x10 --pid 08,09 --on=enabled --short=T --every daily --rate 2%")
+	if _, err := Execute(t.Context(), cmd, args, ""); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := fmt.Sprint(*keep, *seed, *pids, *on, *short, *every, *rate), "10 16 [8 9] true true 24h0m0s 0.02"; got != want {
+		t.Errorf("flags = %s, want %s", got, want)
 	}
 }

@@ -3,6 +3,7 @@ package cliflag
 import (
 	"errors"
 	"fmt"
+	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -12,6 +13,9 @@ import (
 
 // WithoutSecret rewords an error of the flag parser, which takes a secret that begins with a dash for an unknown flag.
 func WithoutSecret(cmd *cobra.Command, err error) error {
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && errors.Is(err, strconv.ErrSyntax) { // cobra's own flags
+		return fmt.Errorf("--%s takes no value", invalid.GetFlag().Name)
+	}
 	if _, ok := errors.AsType[*pflag.InvalidSyntaxError](err); ok {
 		return errors.New("bad flag syntax: " + secretarg.Hidden + ": " + secretarg.Advice)
 	}
@@ -33,14 +37,16 @@ func WithoutSecret(cmd *cobra.Command, err error) error {
 	return errors.New("unknown flag " + known.Flag(spelled))
 }
 
-// Names returns the names and flags of cmd and of all commands below it.
-func Names(cmd *cobra.Command) secretarg.Names {
-	known := append(secretarg.Names{cmd.Name()}, cmd.Aliases...)
+// Names returns the names and flags of cmd and of all commands below it, and the commands of the other programs.
+func Names(cmd *cobra.Command) secretarg.Names { return append(ownNames(cmd), commandNames()...) }
+
+func ownNames(cmd *cobra.Command) []string {
+	known := append([]string{cmd.Name()}, cmd.Aliases...)
 	add := func(f *pflag.Flag) { known = append(known, f.Name) }
 	cmd.Flags().VisitAll(add)
 	cmd.PersistentFlags().VisitAll(add)
 	for _, sub := range cmd.Commands() {
-		known = append(known, Names(sub)...)
+		known = append(known, ownNames(sub)...)
 	}
 	return known
 }

@@ -27,8 +27,8 @@ type Scheme struct {
 // ParseScheme parses a scheme of the form "4+2", and validates it.
 func ParseScheme(s string) (Scheme, error) {
 	k, m, ok := strings.Cut(s, "+")
-	data, err1 := strconv.ParseUint(k, 10, 8)
-	parity, err2 := strconv.ParseUint(m, 10, 8)
+	data, err1 := strconv.ParseUint(strings.TrimSpace(k), 10, 8)
+	parity, err2 := strconv.ParseUint(strings.TrimSpace(m), 10, 8)
 	if !ok || err1 != nil || err2 != nil {
 		return Scheme{}, fmt.Errorf("scheme %q: want DATA+PARITY, such as 4+2", s)
 	}

@@ -1,5 +1,6 @@
 // Package secretarg keeps misplaced secrets out of errors about a command line, which often end up in logs.
-// Nothing marks an argument as a secret, so an error repeats it only if it is too short for one, or is close to a known name.
+// Nothing marks an argument as a secret, so an error repeats it only if it is too short for one, is close to a known name,
+// or is a flag of known words.
 package secretarg
 
 import (
@@ -40,7 +41,22 @@ func (known Names) IsName(arg string) bool {
 		return false
 	}
 	typed := strings.ReplaceAll(strings.ToLower(strings.TrimLeft(arg, "-")), "_", "-")
-	return len(arg) < minSecret || slices.ContainsFunc(known, func(meant string) bool { return resembles(typed, meant) })
+	return len(typed) < minSecret || slices.ContainsFunc(known, func(meant string) bool { return resembles(typed, meant) }) ||
+		strings.HasPrefix(arg, "--") && known.hasWords(typed)
+}
+
+// flagWords are common in the flags of other tools.
+const flagWords = `access account address after all append archive auth before cert certificate check checksum color compress config
+	continue count credentials data debug default delete destination dialect dir directory disable disk disks dry enable endpoint
+	exclude file filter follow force format host human id ignore include insecure interactive interval json key level limit log max
+	min mode name namespace new no number old only output overwrite page parallel password path port preserve profile progress
+	protocol quiet readable recursive region run secret server set silent size skip source ssl storage store stores summarize
+	threads tls type url user username verbose verify version versions with without workers`
+
+// hasWords reports whether each word of a flag is in a known name, or is common in flags. A passphrase has other words.
+func (known Names) hasWords(typed string) bool {
+	vocabulary := strings.Fields(flagWords + " " + strings.NewReplacer("-", " ", "_", " ").Replace(strings.Join(known, " ")))
+	return !slices.ContainsFunc(strings.Split(typed, "-"), func(word string) bool { return !slices.Contains(vocabulary, word) })
 }
 
 // resembles accepts an abbreviation or a misspelling. An added digit is neither: it turns a word into a password.

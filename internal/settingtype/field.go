@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/units"
+	"github.com/partstore/partstore/internal/words"
 )
 
 // Field connects a setting to its place in a struct C.
@@ -16,6 +17,8 @@ type Field[C any] struct {
 	Set    func(c *C, text string) error // changes nothing if it fails
 	Get    func(*C) string               // as Set takes it
 	Assign func(to, from *C)
+
+	Measure func(*C) Quantity // nil unless the field is a quantity
 }
 
 // New returns a field of any type.
@@ -47,14 +50,63 @@ func List[C any](of func(*C) *[]string) Field[C] {
 func Boolean[C any](of func(*C) *bool) Field[C] { return New(of, units.ParseBool, strconv.FormatBool) }
 
 // Count returns a field for a number of at least 1.
-func Count[C any](of func(*C) *int) Field[C] { return New(of, ParseCount, strconv.Itoa) }
+func Count[C any](of func(*C) *int) Field[C] {
+	return quantity(of, ParseCount, strconv.Itoa, strconv.Itoa)
+}
 
 // Size returns a field for a number of bytes.
-func Size[C any](of func(*C) *int) Field[C] { return New(of, ParseSize, ShowSize) }
+func Size[C any](of func(*C) *int) Field[C] { return quantity(of, ParseSize, ShowSize, spellSize) }
+
+// Bandwidth returns a field for a number of bytes per second.
+func Bandwidth[C any](of func(*C) *int) Field[C] {
+	parse := func(s string) (int, error) {
+		if n, err := ParseCount(s); err == nil {
+			return n, nil
+		}
+		return aboveZero(s, units.ParseBandwidth)
+	}
+	return quantity(of, parse, ShowSize, func(n int) string { return spellSize(n) + " per second" })
+}
+
+// Mebibytes returns a field for a size that is stored in MiB. A number without a unit is MiB too.
+func Mebibytes[C any](of func(*C) *int) Field[C] {
+	parse := func(s string) (int, error) {
+		if n, err := ParseCount(s); err == nil {
+			return n, nil
+		}
+		n, err := units.ParseBytes(s)
+		if err == nil && (n == 0 || n%(1<<20) != 0) {
+			err = fmt.Errorf("%q is not a whole number of MiB, at least 1MiB", s)
+		}
+		return int(n >> 20), err
+	}
+	return quantity(of, parse, strconv.Itoa, func(n int) string { return strconv.Itoa(n) + " MiB" })
+}
 
 // Duration returns a field for a duration above zero.
 func Duration[C any](of func(*C) *time.Duration) Field[C] {
-	return New(of, ParseDuration, units.FormatDuration)
+	return quantity(of, ParseDuration, units.FormatDuration, spellDuration)
+}
+
+func quantity[C any, T int | time.Duration](of func(*C) *T, parse func(string) (T, error), show, spell func(T) string) Field[C] {
+	f := New(of, parse, show)
+	f.Measure = func(c *C) Quantity { return Quantity{int64(*of(c)), spell(*of(c))} }
+	return f
+}
+
+func spellSize(n int) string {
+	if n%1024 != 0 {
+		return words.Count(n, "byte")
+	}
+	return ShowSize(n)
+}
+
+func spellDuration(d time.Duration) string {
+	spelled := units.Roughly(d.Seconds())
+	if exact, err := units.ParseDuration(spelled); err == nil && exact == d {
+		return spelled
+	}
+	return units.FormatDuration(d)
 }
 
 // Items splits a list at its commas, and drops the spaces around them and empty items.
@@ -69,7 +121,7 @@ func Items(s string) (items []string) {
 
 // ParseCount parses a number of at least 1.
 func ParseCount(s string) (int, error) {
-	n, err := strconv.Atoi(strings.TrimSpace(s))
+	n, err := units.ParseInt[int](s)
 	if err != nil || n < 1 {
 		return 0, fmt.Errorf("%.64q is not a whole number of at least 1", s)
 	}
@@ -77,8 +129,10 @@ func ParseCount(s string) (int, error) {
 }
 
 // ParseSize parses a size of at least one byte, with or without a unit.
-func ParseSize(s string) (int, error) {
-	n, err := units.ParseBytes(s)
+func ParseSize(s string) (int, error) { return aboveZero(s, units.ParseBytes) }
+
+func aboveZero(s string, parse func(string) (int64, error)) (int, error) {
+	n, err := parse(s)
 	if err == nil && n == 0 {
 		return 0, fmt.Errorf("%.64q is too small", s)
 	}

@@ -3,7 +3,6 @@ package units
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 )
 
@@ -13,11 +12,11 @@ func ParseByteLimit(text string) (int64, error) { return parseLimit(text, ParseB
 // ParseCountLimit accepts a whole number, or "none", for which it returns 0.
 func ParseCountLimit(text string) (int64, error) {
 	return parseLimit(text, func(text string) (int64, error) {
-		n, err := strconv.ParseUint(strings.TrimSpace(text), 10, 63)
-		if err != nil {
+		n, err := ParseInt[int64](text)
+		if err != nil || n < 0 {
 			return 0, fmt.Errorf("%.64q is not a count: use digits only, such as 1000000", text)
 		}
-		return int64(n), nil
+		return n, nil
 	})
 }
 

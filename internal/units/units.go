@@ -1,4 +1,4 @@
-// Package units parses durations, sizes and booleans as people type them. All programs
+// Package units parses numbers, durations, times, sizes, booleans and origins as people type them. All programs
 // accept the same spellings, and refuse an ambiguous one instead of guessing.
 package units
 
@@ -7,49 +7,13 @@ import (
 	"math/big"
 	"regexp"
 	"strings"
-	"time"
 )
 
 // maxText limits the length of a value, in bytes.
 const maxText = 64
 
-var durationTerm = regexp.MustCompile(`^(\d+\.?\d*|\.\d+) *([a-zµμ]+) *`)
-
-// ParseDuration accepts what time.ParseDuration does, and also days (24 hours), weeks and
-// spaces: "7d", "1.5d", "2w", "1h 30m".
-func ParseDuration(text string) (time.Duration, error) {
-	rest := strings.TrimSpace(text)
-	if d, err := time.ParseDuration(rest); err == nil {
-		return d, nil
-	}
-	invalid := fmt.Errorf("%.64q is not a duration: use a number and a unit (ms, s, m, h, d or w), such as 30s, 1h30m or 7d", text)
-	if rest == "" || len(rest) > maxText {
-		return 0, invalid
-	}
-	var total time.Duration
-	for rest != "" {
-		term := durationTerm.FindStringSubmatch(rest)
-		if term == nil {
-			return 0, invalid
-		}
-		unit, times := term[2], time.Duration(1)
-		switch unit {
-		case "d":
-			unit, times = "h", 24
-		case "w":
-			unit, times = "h", 7*24
-		}
-		d, err := time.ParseDuration(term[1] + unit)
-		if err != nil || d > (1<<63-1-total)/times {
-			return 0, invalid
-		}
-		total, rest = total+d*times, rest[len(term[0]):]
-	}
-	return total, nil
-}
-
 var (
-	sizeForm = regexp.MustCompile(`^(\d+(?:\.\d+)?) *(?i:b|([kmgtp])(i?)b?)?$`)
+	sizeForm = regexp.MustCompile(`^(\d+(?:\.\d+)?) *(?i:b|bytes?|([kmgtp])(i?)b?)?$`)
 	// In much of the world 1.024 is a thousand and twenty-four.
 	thousands = regexp.MustCompile(`^[1-9]\d{0,2}\.\d{3}$`)
 )
@@ -92,18 +56,31 @@ func parseBytes(text string, si bool) (int64, error) {
 	return bytes.Int64(), nil
 }
 
+var perSecond = regexp.MustCompile(`(?i) */ *(s|sec|second)$`)
+
 // ParseBandwidth is ParseBytes for bytes per second, with an optional "/s".
 func ParseBandwidth(text string) (int64, error) {
-	return ParseBytes(strings.TrimSuffix(strings.TrimSpace(text), "/s"))
+	return ParseBytes(perSecond.ReplaceAllString(strings.TrimSpace(text), ""))
 }
 
-// ParseBool accepts true, yes, on and 1, and false, no, off and 0, in any letter case.
+// ParseBool accepts true, yes, on, enabled and 1, and false, no, off, disabled and 0, in any letter case.
 func ParseBool(text string) (bool, error) {
 	switch strings.ToLower(strings.TrimSpace(text)) {
-	case "true", "yes", "on", "1":
+	case "true", "yes", "on", "enabled", "enable", "1":
 		return true, nil
-	case "false", "no", "off", "0":
+	case "false", "no", "off", "disabled", "disable", "0":
 		return false, nil
 	}
 	return false, fmt.Errorf("%.64q is not a boolean: use true or false", text)
+}
+
+// ParseSwitch is ParseBool with t and f, which Go's flags and MinIO's variables accept.
+func ParseSwitch(text string) (bool, error) {
+	switch strings.ToLower(strings.TrimSpace(text)) {
+	case "t":
+		return true, nil
+	case "f":
+		return false, nil
+	}
+	return ParseBool(text)
 }

@@ -48,7 +48,7 @@ type SettingsChanged struct {
 	Done    bool     `json:"done"`              // false for a dry run
 	Deletes []string `json:"deletes,omitempty"` // what the change makes the cluster delete, as sentences
 
-	Warnings []string `json:"warnings,omitempty"` // what stops working, as sentences
+	Warnings []string `json:"warnings,omitempty"` // the extreme values, and what stops working, as sentences
 }
 
 // SharedSettings says what an invite did with the values that a sole node has in its flags, variables or file.
@@ -57,7 +57,7 @@ type SharedSettings struct {
 	Skipped  map[string]string `json:"skipped,omitempty"`  // by key, why new nodes will not get the node's value
 }
 
-// SettingDifferences lists the settings for which nodes would answer clients differently.
+// SettingDifferences lists the settings for which nodes would answer clients differently, and those that are out of range.
 type SettingDifferences []SettingDifference
 
 // SettingDifference is one such setting.
@@ -65,4 +65,13 @@ type SettingDifference struct {
 	Key   string        `json:"key"`
 	Nodes []NodeSetting `json:"nodes"`
 	Steps []Remedy      `json:"steps"`
+
+	OutOfRange string `json:"out_of_range,omitempty"` // if set, Nodes agree on a value, and this is what is wrong with it
+}
+
+// OutOfRange is a value in a node's own settings that a config command would refuse.
+type OutOfRange struct {
+	Value   string `json:"value"`
+	Source  string `json:"source"`
+	Problem string `json:"problem"`
 }

@@ -44,7 +44,7 @@ var clientRows = map[string]clientRow{
 	"max_buckets":        {"1", askForABucket, "status 200", "TooManyBuckets"},
 	"max_open_uploads":   {"1", askS3("POST", "/"+bucket+"/open?uploads"), "status 200", "unfinished uploads"},
 	"small_part_limit":   {"64KiB", askScheme, "2+1", "1+"},
-	"stall_timeout":      {"600ms", askToPut(300<<10, ""), noAnswer, "RequestTimeout"},
+	"stall_timeout":      {"1s", askToPut(300<<10, ""), noAnswer, "RequestTimeout"},
 	"queue_timeout":      {"1s", askBehindAnUpload, noAnswer, "status 503"},
 }
 

@@ -37,22 +37,22 @@ type paceRow struct {
 // paceRows has one list for each cluster, because some settings would hide the effect of others.
 var paceRows = [][]paceRow{{
 	{"max_upload_age", "1s", paceNode.abortsUploads},
-	{"feed_bucket_limit", "1KiB", paceNode.dropsNotifications},
-	{"heal_interval", "300ms", paceNode.auditsDrives},
+	{"feed_bucket_limit", "64KiB", paceNode.dropsNotifications},
+	{"heal_interval", "1s", paceNode.auditsDrives},
 	{"scrub_period", "1s", paceNode.scrubs},
 	{"backup_interval", "1s", paceNode.backsUp},
 	{"backup_keep", "2", paceNode.keepsTwoBackups},
-	{"replication_scan_interval", "300ms", paceNode.scansDestination},
+	{"replication_scan_interval", "1s", paceNode.scansDestination},
 	{"rebalance", "off", paceNode.leavesNewDrivesEmpty},
 }, {
 	{"max_upload_idle", "1s", paceNode.abortsUploads},
-	{"feed_total_limit", "1KiB", paceNode.dropsNotifications},
-	{"gc_grace", "10ms", paceNode.freesAtOnce},
+	{"feed_total_limit", "64KiB", paceNode.dropsNotifications},
+	{"gc_grace", "1s", paceNode.freesAtOnce},
 	{"gc_interval", "1h", paceNode.collectsHourly},
 	{"out_grace", "3s", paceNode.marksDrivesOut},
 }, {
-	{"orphan_interval", "200ms", paceNode.freesOrphans},
-	{"heal_bandwidth", "1KiB", paceNode.healsSlowlyUnlessThrottled},
+	{"orphan_interval", "1s", paceNode.freesOrphans},
+	{"heal_bandwidth", "64KiB", paceNode.healsSlowlyUnlessThrottled},
 }}
 
 func TestEachPaceSettingAppliesOnEveryNode(t *testing.T) {
@@ -143,11 +143,12 @@ func (n paceNode) s3(method, target, body string) {
 	n.Must(err, method, target)
 }
 
-func (n paceNode) put() (key string) {
-	const size = 256 << 10
+func (n paceNode) put() (key string) { return n.putOfSize(256 << 10) }
+
+func (n paceNode) putOfSize(size int) (key string) {
 	key = rand.Text()
 	n.Await("an upload", func() error {
-		return n.Client(n.i).PutObject(n.T.Context(), bucket, key, bytes.NewReader(payload(1, size)), size)
+		return n.Client(n.i).PutObject(n.T.Context(), bucket, key, bytes.NewReader(payload(1, size)), int64(size))
 	})
 	return key
 }
@@ -185,8 +186,8 @@ func (n paceNode) dropsNotifications() {
 	n.s3("PUT", "/"+name, "")
 	n.s3("PUT", "/"+name+"?notification", `<NotificationConfiguration><QueueConfiguration><Queue>arn:minio:sqs::`+name+`:webhook</Queue>
 		<Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>`)
-	for range 4 {
-		n.s3("PUT", "/"+name+"/"+strings.Repeat("k", 500), "")
+	for range 100 {
+		n.s3("PUT", "/"+name+"/"+strings.Repeat("k", 1000), "")
 	}
 	n.awaitConsumer(name, "notifications are dropped", func(c admin.FeedConsumer) bool { return c.Lost > 0 })
 }
@@ -287,7 +288,7 @@ func (n paceNode) collectsHourly() {
 		s, err := n.Admin(n.i).Garbage(n.T.Context())
 		return errors.Join(err, errorUnless(s.Freeing.FirstSeconds >= 3600))
 	})
-	n.set("gc_interval", "50ms")
+	n.set("gc_interval", "1s")
 	waitUntilFreed(n.Cluster, n.i)
 	n.set("gc_interval", "1h")
 }
@@ -317,12 +318,13 @@ func (n paceNode) freesOrphans() {
 
 func (n paceNode) healsSlowlyUnlessThrottled() {
 	throttle := func(limit uint64) { n.Must(n.Admin(n.i).ChangeRepair(n.T.Context(), metadata.RepairThrottle, limit)) }
-	n.Eventually("the drive has a chunk", func() bool { n.put(); return n.self().Stores[0].Chunks > 0 })
+	before := n.self().Stores[0].Chunks
+	n.Eventually("the drive has a large chunk", func() bool { n.putOfSize(16 << 20); return n.self().Stores[0].Chunks > before })
 	throttle(0)
 	n.whileStopped(func() { empty(n.Cluster, n.i) })
 	n.until(n.i, "the setting limits healing", func(m admin.Node) bool { return m.Heal != nil && m.Heal.LimitedBy == "bandwidth" })
 	throttle(1 << 30)
-	n.until(n.i, "the throttle overrides the setting", func(m admin.Node) bool { // at 1 KiB/s, one chunk would outlast this wait
+	n.until(n.i, "the throttle overrides the setting", func(m admin.Node) bool { // at 64 KiB/s, that chunk would outlast this wait
 		return m.Stores[0].Chunks > 0 && m.Heal != nil && m.Heal.Left == 0 && m.Heal.LimitedBy != "bandwidth"
 	})
 }

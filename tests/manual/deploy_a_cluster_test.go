@@ -7,11 +7,23 @@ import (
 	"github.com/partstore/partstore/internal/test/testtier"
 )
 
+const prepareMachines = "guides/deploy-a-cluster.md#prepare-the-machines"
+
+// withNewDataDisks mounts a new file system, which root owns, at the data directory of each machine.
+func withNewDataDisks(all []*machine) []*machine {
+	for _, m := range all {
+		m.mount(dataMount, "4g")
+		m.run("mkdir -m 700 " + dataMount + "/lost+found")
+	}
+	return all
+}
+
 func TestStartAServiceAndGrowToThreeNodes(t *testing.T) {
 	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
-	all := machines(t, 3)
+	all := withNewDataDisks(machines(t, 3))
+	all[0].follow(prepareMachines) // the others leave that to the join command
 	all[0].follow("guides/install.md#start-the-service")
 	all[0].run(`head -c 300000 /dev/urandom >before && aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp before s3://photos/`)
 
@@ -33,16 +45,20 @@ func TestBootstrapAClusterWithDNSNamesAndAProxy(t *testing.T) {
 	t.Parallel()
 	need(t, "aws")
 	const bootstrap = "guides/deploy-a-cluster.md#bootstrap-a-new-cluster"
-	all := machines(t, 3)
+	all := withNewDataDisks(machines(t, 3))
+	all[0].follow(prepareMachines) // the others leave that to "partd config set"
 	all[0].follow(bootstrap, 1)
 	secrets := all[0].run("tar -C /etc/partstore -cz secret_access_key cluster_secret sealing_keys | base64 -w0")
 	for _, m := range all[1:] {
 		m.run("base64 -d <<<" + secrets + " | tar -C /etc/partstore -xz")
 	}
+	all[1].mount("/mnt/drive2", "4g")
+	all[1].run("partd config set store_dirs=/mnt/drive2")
 	for _, m := range all {
 		m.follow(bootstrap, 3, 4)
 	}
 	all[2].follow(bootstrap, 5)
+	all[1].driveIn("/mnt/drive2")
 
 	all[2].run("echo 10.0.0.3 store.example.com dns-check.store.example.com >>/etc/hosts")
 	all[2].follow("guides/deploy-a-cluster.md#set-up-dns-names")

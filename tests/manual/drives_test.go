@@ -67,9 +67,8 @@ func TestReplaceTheDrivesOfASingleNode(t *testing.T) {
 		t.Errorf("an empty mount point: %v: %s", err, out)
 	}
 	m.mount("/mnt/drive2", "4g")
-	if out, err := m.try("partctl drive replace " + m.words["DRIVE"] + " --with /mnt/drive2"); err == nil || !strings.Contains(out, "chown partstore: /mnt/drive2") {
-		t.Errorf("a drive that belongs to root: %v: %s", err, out)
-	}
+	m.run("partctl drive replace " + m.words["DRIVE"] + " --with /mnt/drive2 --dry-run | grep 'Would give'")
+	m.wantUntouched("/mnt/drive2")
 	m.replaceDrive("/mnt/drive2")
 	m.awaitSlots(m.driveIn("/mnt/drive2"), `[1-9][0-9]* 0 0`)
 	m.until(`partctl status -o json | grep '"registry_mirror": *"/mnt/drive2'`)
@@ -124,6 +123,9 @@ func TestChangeTheDrivesOfACluster(t *testing.T) {
 	if now := m.driveIn("/mnt/drive2"); now != kept {
 		t.Errorf("drive %s came back as %s", kept, now)
 	}
+	m.mount("/mnt/drive3", "4g")
+	m.run("partctl drive replace " + kept + " --with /mnt/drive3")
+	m.driveIn("/mnt/drive3")
 	m.checkSamples()
 }
 

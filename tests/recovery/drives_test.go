@@ -118,7 +118,7 @@ func TestAFullDriveAcceptsUploadsAfterDeletes(t *testing.T) {
 func TestDrivesAreAddedMovedAndRemoved(t *testing.T) {
 	testtier.Slow(t)
 	isolated(t, func() {
-		c := startCluster(t, twoNodes, "PARTSTORE_GC_GRACE=200ms")
+		c := startCluster(t, twoNodes, "PARTSTORE_GC_GRACE=1s")
 		c.store(smallObjects(20)...)
 		m, other := c.node(1), c.node(2)
 		second, third := m.addDrive(), m.addDrive()

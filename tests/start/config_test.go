@@ -105,7 +105,7 @@ func TestConfigRefusesWhatItCannotApply(t *testing.T) {
 		"set nonsense 1":                      "unknown setting",
 		"set max_buckets=5 gc_interval=often": "gc_interval",
 		"set base_domains=":                   "partctl config unset base_domains",
-		"set max_upload_age 10ms":             "--yes",
+		"set max_upload_age 1s":               "--yes",
 
 		"set base_domains=example.com custom_domains=example.com": "overlaps",
 	} {
@@ -113,11 +113,11 @@ func TestConfigRefusesWhatItCannotApply(t *testing.T) {
 	}
 	m.config(2, "set max_buckets=5 max-buckets=6"+alice, "twice")
 	m.config(4, "set max_buckets 5"+bob)
-	m.config(0, "set max_upload_age 10ms --dry-run --yes"+alice, "Nothing was changed")
+	m.config(0, "set max_upload_age 1s --dry-run --yes"+alice, "Nothing was changed")
 	if after := m.config(0, "list"+bob); after != before {
 		t.Errorf("the settings changed from:\n%s\nto:\n%s", before, after)
 	}
-	m.config(0, "set max_upload_age 10ms --yes"+alice)
+	m.config(0, "set max_upload_age 1s --yes"+alice)
 	m.ctl(0, strings.Fields("events"+bob), "max_upload_age", `token "alice"`)
 
 	var concurrent []*process

@@ -159,7 +159,7 @@ func (c Config) Check() error {
 func (c Config) checkMixes(all *complaints) {
 	keys, rules := 0, c.Rules()
 	for _, m := range c.Mixes {
-		keys += m.Keys.Count
+		keys += int(m.Keys.Count)
 		for i, s := range m.Steps {
 			for _, part := range s.Part {
 				all.demand(part.Most <= mix.MaxPart && (part.Least >= rules.MinPartSize || s.Do == "abort" || s.Size.Within(0, part.Least)),

@@ -63,7 +63,7 @@ func (k *keyspace) inUse() int             { return int(min(k.claimed.Load(), in
 
 func (k *keyspace) preload(ctx context.Context, c *client) error {
 	k.claimed.Store(int64(k.Keys.Preload))
-	return c.inParallel(ctx, k.Keys.Preload, func(ctx context.Context, c *client, i int) error {
+	return c.inParallel(ctx, int(k.Keys.Preload), func(ctx context.Context, c *client, i int) error {
 		err := k.write(ctx, c, k.Preloading(), i)
 		if _, found := errors.AsType[*breach](err); found {
 			return nil // the report already has this failure
@@ -137,7 +137,7 @@ func (k *keyspace) write(ctx context.Context, c *client, s mix.Step, i int) erro
 		parts = append(parts, c.newContent(min(size, each)))
 	}
 	whole := c.sample(report.WholeUpload)
-	u, err := c.openWithParts(ctx, k.key(i), parts, s.Parallel)
+	u, err := c.openWithParts(ctx, k.key(i), parts, int(s.Parallel))
 	switch {
 	case s.Do == "abort" && err != nil:
 		return err
@@ -162,7 +162,7 @@ func (k *keyspace) read(ctx context.Context, c *client, s mix.Step, i int) error
 	var r content.Range
 	switch s.Do {
 	case "list":
-		return c.listKeys(ctx, k.listing(read, i-i%directorySize, s.Page))
+		return c.listKeys(ctx, k.listing(read, i-i%directorySize, int(s.Page)))
 	case "head":
 		return c.head(ctx, k.key(i), allowed)
 	case "range":
@@ -182,7 +182,7 @@ func (k *keyspace) read(ctx context.Context, c *client, s mix.Step, i int) error
 // listing returns the expected listing of the directory that starts at key number first.
 func (k *keyspace) listing(read ledger.Read, first, page int) listing {
 	var keys []string
-	for i := first; i < min(first+directorySize, k.Keys.Count); i++ {
+	for i := first; i < min(first+directorySize, int(k.Keys.Count)); i++ {
 		keys = append(keys, k.key(i))
 	}
 	return listing{prefix: k.directory(first), page: page, keys: keys, allowed: func(key string) ledger.Allowed {

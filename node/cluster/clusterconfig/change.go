@@ -108,10 +108,15 @@ func (s *Service) change(
 	return changed, nil
 }
 
-// warnings returns what stops working after a change.
+// warnings returns the extreme values of a change, and what stops working after it.
 func (s *Service) warnings(ctx context.Context, q admin.SettingsChange) (all []string, _ error) {
+	for _, setting := range clustersettings.All() {
+		if err := setting.Judge(q.Set[setting.Key]); err != nil {
+			all = append(all, fmt.Sprintf("%s: %v.", setting.Key, err))
+		}
+	}
 	if q.Set[encryptionKey] != "true" {
-		return nil, nil
+		return all, nil
 	}
 	consumers, err := s.cfg.PlainReplication(ctx)
 	for _, c := range consumers {

@@ -10,9 +10,10 @@ import (
 	"github.com/partstore/partstore/node/cluster/clustersettings"
 )
 
-// Differences returns the settings for which the members would answer clients differently.
+// Differences returns the settings for which the members would answer clients differently, and those that are out of range.
 func (s *Service) Differences(members []Member) admin.SettingDifferences {
-	return append(s.rootKeyDifferences(members), differences(members, s.current().Values, s.registry.Knows(metadata.Version11))...)
+	cluster, upgraded := s.current().Values, s.registry.Knows(metadata.Version11)
+	return slices.Concat(s.rootKeyDifferences(members), differences(members, cluster, upgraded), outOfRange(members, cluster))
 }
 
 func differences(members []Member, cluster map[string]string, upgraded bool) (all admin.SettingDifferences) {

@@ -16,6 +16,8 @@ type Profile struct {
 	Unit string              `json:"unit,omitempty"` // the systemd service
 
 	RootKey map[string]string `json:"root_key,omitempty"` // a digest of each of its two settings
+
+	OutOfRange map[string]admin.OutOfRange `json:"out_of_range,omitempty"` // by key; includes settings of the machine
 }
 
 // OwnValue is a value with its source.
@@ -34,7 +36,10 @@ type Member struct {
 
 // Profile returns that of this node.
 func (s *Service) Profile() Profile {
-	p := Profile{Own: map[string]OwnValue{}, File: s.cfg.SettingsFile, Unit: s.cfg.Installation.Unit, RootKey: s.cfg.RootKey}
+	p := Profile{
+		Own: map[string]OwnValue{}, File: s.cfg.SettingsFile, Unit: s.cfg.Installation.Unit,
+		RootKey: s.cfg.RootKey, OutOfRange: s.cfg.OutOfRange,
+	}
 	own, _ := s.live.With(nil) // only cluster values cause errors
 	for _, setting := range clustersettings.All() {
 		if value := setting.Show(own); value != defaultOf(setting) {

@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/node/peer/calls"
 )
 
-// Config holds the dependencies of a Service. All but SettingsFile are required.
+// Config holds the dependencies of a Service. All but SettingsFile and OutOfRange are required.
 type Config struct {
 	Follower *Follower
 	Calls    *calls.Client
@@ -30,6 +30,7 @@ type Config struct {
 	SettingsFile string
 	Installation admin.Installation
 	RootKey      map[string]string // see Profile
+	OutOfRange   map[string]admin.OutOfRange
 
 	// PlainReplication lists the replication to targets without HTTPS.
 	PlainReplication func(context.Context) ([]metadata.Consumer, error)

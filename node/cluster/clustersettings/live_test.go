@@ -67,6 +67,9 @@ func TestNormalize(t *testing.T) {
 		"base_domains= a.test, b_c:9000": "a.test,b_c:9000", "base_domains=": "none", "default_encryption=on": "true",
 		"gc_grace=never": "", "gc_grace=0s": "", "gc_interval=1ns": "", "out_grace=9000d": "", "heal_bandwidth=200": "",
 		"base_domains=https://a.test": "", "base_domains=a b": "", "qingstor_zone=a.b": "", "s3_region=": "", "max_buckets=0": "",
+		"feed_bucket_limit=512": "", "heal_bandwidth=1250": "", "out_grace=10ms": "", "out_grace=1s": "1s", "feed_total_limit=64KiB": "64KiB",
+		"gc_grace=30min": "30m", "default_encryption=enabled": "true", "s3_acl_headers=Enable": "enable", "backup_keep=010": "10",
+		"cors_origins=https://A.test:443/,*": "https://a.test,*", "cors_origins=https://a.test/app": "",
 		"s3_max_put_size=1GiB": "", "queue_timeout=1h": "", "base_domains=" + strings.Repeat("a,", MaxValueLength): "",
 	} {
 		key, text, _ := strings.Cut(given, "=")
@@ -91,4 +94,14 @@ func FuzzNormalize(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestAStoredValueOutOfRangeStillApplies(t *testing.T) {
+	l := New(Own{Values: Defaults()})
+	if err := l.SetCluster(map[string]string{"feed_bucket_limit": "512"}); err != nil || l.Get().FeedBucketLimit != 512 {
+		t.Errorf("the limit is %d, %v", l.Get().FeedBucketLimit, err)
+	}
+	if err := l.Check(map[string]string{"feed_bucket_limit": "512", "gc_grace": "1h"}); err != nil {
+		t.Errorf("an unrelated change: %v", err)
+	}
 }

@@ -24,7 +24,7 @@ func CheckCORSOrigins(origins []string) error {
 		case origin == "*":
 		case !originPattern.MatchString(origin):
 			return fmt.Errorf(`invalid origin %q: use "*", or scheme://host[:port] in lower case `+
-				`without a path or trailing slash, such as https://app.example.com`, origin)
+				`without a path, such as https://app.example.com`, origin)
 		case scheme == "http" && strings.HasSuffix(origin, ":80"), scheme == "https" && strings.HasSuffix(origin, ":443"):
 			return fmt.Errorf("invalid origin %q: remove the default port, because browsers do not send it", origin)
 		}

@@ -8,10 +8,14 @@
 package clustersettings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/partstore/partstore/internal/secretarg"
+	"github.com/partstore/partstore/internal/settingtype"
 )
 
 // MaxValueLength limits the text of a cluster value, in bytes.
@@ -20,7 +24,7 @@ const MaxValueLength = 16 << 10
 // The errors of Lookup.
 var (
 	ErrUnknown = errors.New("unknown setting")
-	ErrMachine = errors.New("belongs to each machine, not to the cluster")
+	ErrMachine = errors.New("is not a cluster setting")
 )
 
 // Setting is the declaration of one cluster setting.
@@ -28,6 +32,8 @@ type Setting struct {
 	Key  string
 	Kind string // what a value looks like, for people
 	Help string
+
+	Range settingtype.Range // for new cluster values; a node runs with any value that passes check
 
 	ChangesAnswers bool // nodes with different values answer clients differently
 	CanDelete      bool // a change can make the cluster delete something
@@ -47,9 +53,37 @@ func Lookup(key string) (Setting, error) {
 		return table[i], nil
 	}
 	if slices.Contains(machineKeys, key) || slices.Contains(machineKeys, strings.TrimSuffix(key, "_file")) {
-		return Setting{}, fmt.Errorf(`%s %w; change it on each node with "partd config set", a flag or a variable`, key, ErrMachine)
+		return Setting{}, fmt.Errorf("%s %w; %s", key, ErrMachine, cmp.Or(CreationAdvice(key), machineAdvice))
 	}
-	return Setting{}, fmt.Errorf(`%w %.64q; "partctl config list" shows the cluster's settings`, ErrUnknown, key)
+	known := secretarg.Names(slices.Clone(machineKeys))
+	for _, s := range table {
+		known = append(known, s.Key)
+	}
+	return Setting{}, fmt.Errorf(`%w %s; "partctl config list" shows the cluster's settings`, ErrUnknown, known.Quote(key))
+}
+
+const machineAdvice = `it belongs to each machine, so change it there with "partd config set", a flag or a variable`
+
+// CreationAdvice says what to do instead of changing a setting that applies only when a cluster or a node is created. It returns ""
+// for any other setting.
+func CreationAdvice(key string) string {
+	switch key {
+	case "scheme":
+		return `it applies only to a new cluster. To change the scheme of this one, use "partctl scheme set"`
+	case "bootstrap_expect":
+		return `it applies only to a new cluster. To add a node to this one, use "partctl node invite"`
+	case "name":
+		return `a node keeps the name with which it first started. To name a new node, use "partd config set" on it before that`
+	}
+	return ""
+}
+
+// Judge compares the value that text stands for with the setting's range; see settingtype.Field.Judge. It ignores a text that Parse
+// refuses.
+func (s Setting) Judge(text string) error {
+	var v Values
+	_ = s.Parse(&v, text) // an empty field is in every range
+	return s.field.Judge(&v, s.Range)
 }
 
 // Parse stores the value that text stands for in v. It checks only the syntax.
@@ -85,10 +119,8 @@ func (s Setting) Normalize(text string) (string, error) {
 	if err := s.load(&v, strings.TrimSpace(text)); err != nil {
 		return "", err
 	}
-	if s.bounds != nil {
-		if err := s.bounds(&v); err != nil {
-			return "", fmt.Errorf("%s: %w", s.Key, err)
-		}
+	if err := s.Judge(text); errors.Is(err, settingtype.ErrOutOfRange) {
+		return "", fmt.Errorf("%s: %w", s.Key, err)
 	}
 	if s.strict != nil {
 		if err := s.strict(&v); err != nil {

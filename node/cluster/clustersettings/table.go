@@ -1,6 +1,13 @@
 package clustersettings
 
-import "time"
+import (
+	"time"
+
+	"github.com/partstore/partstore/internal/settingtype"
+)
+
+// longest limits every duration. Above it, arithmetic could overflow on all nodes at once.
+const longest = "3650d"
 
 // table declares the settings that belong to the cluster.
 var table = []Setting{
@@ -37,7 +44,7 @@ var table = []Setting{
 		Key: "cors_origins", Kind: "list of origins", ChangesAnswers: true, zero: "none", check: checkOrigins,
 		Help: "CORS origins, such as https://app.example.com, that the S3 API allows for STS, ListBuckets and buckets without CORS rules;" +
 			" * is a wildcard; at most 100; default: none",
-		field: list(func(v *Values) *[]string { return &v.CORSOrigins }),
+		field: origins(func(v *Values) *[]string { return &v.CORSOrigins }),
 	},
 	{
 		Key: "default_encryption", Kind: "true or false", ChangesAnswers: true,
@@ -54,77 +61,89 @@ var table = []Setting{
 	{
 		Key: "s3_signature_v2", Kind: "on or off", ChangesAnswers: true, check: checkSignatureV2,
 		Help:  "whether the S3 API accepts Signature Version 2 in headers, presigned URLs and forms",
-		field: word(func(v *Values) *string { return &v.S3SignatureV2 }),
+		field: word("on", func(v *Values) *string { return &v.S3SignatureV2 }),
 	},
 	{
 		Key: "s3_acl_headers", Kind: "refuse, ignore or enable", ChangesAnswers: true, check: checkACLHeaders,
 		Help: "what the S3 API does with ACL headers such as x-amz-acl: public-read in a bucket without ACLs: refuse them as Amazon does," +
 			" or ignore them as MinIO does; enable creates new buckets with ACLs enabled",
-		field: word(func(v *Values) *string { return &v.S3ACLHeaders }),
+		field: word("enable", func(v *Values) *string { return &v.S3ACLHeaders }),
 	},
 	{
 		Key: "s3_max_put_size", Kind: "size", ChangesAnswers: true, check: checkMaxPutSize,
-		Help:  "largest object that one S3 PUT, form or copy can write, from 5GiB to 5TiB; an object above 5GiB is stored as several parts",
+		Help:  "largest object that one S3 PUT, form or copy can write; an object above 5GiB is stored as several parts",
+		Range: settingtype.Range{Min: "5GiB", Max: "5TiB"},
 		field: size(func(v *Values) *int { return &v.S3MaxPutSize }),
 	},
 	{
 		Key: "max_buckets", Kind: "count", ChangesAnswers: true,
 		Help:  "maximum buckets per user; lowering it does not delete existing buckets",
+		Range: settingtype.Range{Min: "1", High: "10000000"},
 		field: count(func(v *Values) *int { return &v.MaxBuckets }),
 	},
 	{
 		Key: "max_open_uploads", Kind: "count", ChangesAnswers: true,
 		Help:  "maximum incomplete multipart uploads per bucket; lowering it does not abort existing uploads",
+		Range: settingtype.Range{Min: "1", Low: "100", High: "10000000"},
 		field: count(func(v *Values) *int { return &v.MaxOpenUploads }),
 	},
 	{
 		Key: "small_part_limit", Kind: "size", check: checkSmallPartLimit,
-		Help: "largest object or part that is stored as full copies instead of erasure coding it, from 1KiB to 64KiB; copies are faster " +
+		Help: "largest object or part that is stored as full copies instead of erasure coding it; copies are faster " +
 			"and take more space; existing data is not rewritten",
+		Range: settingtype.Range{Min: "1KiB", Max: "64KiB"},
 		field: size(func(v *Values) *int { return &v.SmallPartLimit }),
 	},
 	{
 		Key: "stall_timeout", Kind: "duration", ChangesAnswers: true,
 		Help: "how long a client can stop sending a request body or reading a response before it is disconnected; a client that is only " +
 			"slow is disconnected only while others wait for the memory that it holds",
+		Range: settingtype.Range{Min: "1s", Low: "10s", High: "1h", Max: longest},
 		field: duration(func(v *Values) *time.Duration { return &v.StallTimeout }),
 	},
 	{
 		Key: "queue_timeout", Kind: "duration", ChangesAnswers: true, check: checkQueueTimeout,
 		Help: "how long a queue of requests can stand still before they fail with status 503; keep it below the timeouts of your clients " +
-			"and proxies; at most 15m",
+			"and proxies",
+		Range: settingtype.Range{Min: "1s", Low: "5s", Max: "15m"},
 		field: duration(func(v *Values) *time.Duration { return &v.QueueTimeout }),
 	},
 	{
 		Key: "max_upload_age", Kind: "duration", ChangesAnswers: true, CanDelete: true, zero: "never",
 		Help:  "abort incomplete multipart uploads older than this and delete their parts; checked at least hourly; default: never",
+		Range: settingtype.Range{Min: "1s", Low: "1h", Max: longest},
 		field: duration(func(v *Values) *time.Duration { return &v.MaxUploadAge }),
 	},
 	{
 		Key: "max_upload_idle", Kind: "duration", ChangesAnswers: true, CanDelete: true, zero: "never", check: checkUploadIdle,
 		Help: "abort incomplete multipart uploads that have received no part for this long, and delete their parts; downtime does not " +
-			"count; at least 1s; default: never",
+			"count; default: never",
+		Range: settingtype.Range{Min: "1s", Low: "10m", Max: longest},
 		field: duration(func(v *Values) *time.Duration { return &v.MaxUploadIdle }),
 	},
 	{
 		Key: "gc_grace", Kind: "duration", CanDelete: true,
 		Help: "how long garbage collection keeps the chunks of deleted objects, overwritten objects and aborted uploads; a running " +
 			"download extends it, and a nearly full drive shortens it",
+		Range: settingtype.Range{Min: "1s", Low: "1m", High: "30d", Max: longest},
 		field: duration(func(v *Values) *time.Duration { return &v.GCGrace }),
 	},
 	{
 		Key: "gc_interval", Kind: "duration",
 		Help:  "time between the starts of garbage collection runs; if a run takes longer, the next starts immediately",
+		Range: settingtype.Range{Min: "1s", High: "1d", Max: longest},
 		field: duration(func(v *Values) *time.Duration { return &v.GCInterval }),
 	},
 	{
 		Key: "orphan_interval", Kind: "duration",
 		Help:  "time between scans of a drive for orphaned chunks, which the registry does not reference; large clusters scan less often",
+		Range: settingtype.Range{Min: "1s", Low: "5m", High: "30d", Max: longest},
 		field: duration(func(v *Values) *time.Duration { return &v.OrphanInterval }),
 	},
 	{
 		Key: "heal_interval", Kind: "duration",
 		Help:  "time between healing passes, and minimum time between scans for chunks that are missing from a drive",
+		Range: settingtype.Range{Min: "1s", Low: "1m", High: "7d", Max: longest},
 		field: duration(func(v *Values) *time.Duration { return &v.HealInterval }),
 	},
 	{
@@ -132,49 +151,57 @@ var table = []Setting{
 		Help: "maximum data per second that each node reads and writes to rebuild, move and re-encode chunks, such as 200MiB; a number " +
 			"without a unit is bytes; auto uses what the drives and links have spare; either way, the node backs off when clients slow " +
 			"down",
+		Range: settingtype.Range{Min: "64KiB", Low: "1MiB", High: "100GiB"},
 		field: bandwidth(func(v *Values) *int { return &v.HealBandwidth }),
 	},
 	{
 		Key: "out_grace", Kind: "duration",
 		Help:  "how long a node can be unreachable before its drives are marked out and their data is rebuilt on other drives",
+		Range: settingtype.Range{Min: "1s", Low: "1m", High: "7d", Max: longest},
 		field: duration(func(v *Values) *time.Duration { return &v.OutGrace }),
 	},
 	{
 		Key: "rebalance", Kind: "on or off", check: checkRebalance,
 		Help:  "whether data moves automatically to drives that have fewer slots than the others, such as new drives",
-		field: word(func(v *Values) *string { return &v.Rebalance }),
+		field: word("on", func(v *Values) *string { return &v.Rebalance }),
 	},
 	{
 		Key: "scrub_period", Kind: "duration", zero: "auto",
 		Help: "time in which the scrub reads and verifies all data on each drive once; default: auto, which is a day and a half per TB of" +
 			" the drive's size, from 7 to 60 days",
+		Range: settingtype.Range{Min: "1s", Low: "1d", High: "365d", Max: longest},
 		field: duration(func(v *Values) *time.Duration { return &v.ScrubPeriod }),
 	},
 	{
 		Key: "feed_bucket_limit", Kind: "size", CanDelete: true,
 		Help: "maximum size of one bucket's change feed, which holds the changes that wait for notification or replication; above it, the" +
 			" oldest notifications are dropped or writes are refused, and replication falls back to a scan",
+		Range: settingtype.Range{Min: "64KiB", Low: "16MiB", High: "64GiB"},
 		field: size(func(v *Values) *int { return &v.FeedBucketLimit }),
 	},
 	{
 		Key: "feed_total_limit", Kind: "size", CanDelete: true,
 		Help: "maximum size of all change feeds together; above it, the largest feeds are treated as if they had reached " +
 			"feed_bucket_limit",
+		Range: settingtype.Range{Min: "64KiB", Low: "16MiB", High: "64GiB"},
 		field: size(func(v *Values) *int { return &v.FeedTotalLimit }),
 	},
 	{
 		Key: "replication_scan_interval", Kind: "duration",
 		Help:  "time between scans that compare a replicated bucket with its destination and repair the differences",
+		Range: settingtype.Range{Min: "1s", Low: "10m", High: "365d", Max: longest},
 		field: duration(func(v *Values) *time.Duration { return &v.ReplicationScanInterval }),
 	},
 	{
 		Key: "backup_interval", Kind: "duration", CanDelete: true, check: checkBackupInterval,
 		Help:  "time between automatic registry backups; they have the metadata, but no object data",
+		Range: settingtype.Range{Min: "1s", Low: "10m", High: "30d", Max: longest},
 		field: duration(func(v *Values) *time.Duration { return &v.BackupInterval }),
 	},
 	{
 		Key: "backup_keep", Kind: "count", CanDelete: true, check: checkBackupKeep,
 		Help:  "number of automatic registry backups to keep; they have no object data, and a node deletes only its own",
+		Range: settingtype.Range{Min: "1", Low: "2", High: "1000"},
 		field: count(func(v *Values) *int { return &v.BackupKeep }),
 	},
 }

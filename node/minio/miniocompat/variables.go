@@ -37,20 +37,10 @@ var serviceVariable = regexp.MustCompile(`^\w+_(SERVICE_HOST=.+|SERVICE_PORT(_\w
 // IsServiceVariable reports whether NAME=VALUE has a form that Kubernetes injects for a Service.
 func IsServiceVariable(pair string) bool { return serviceVariable.MatchString(pair) }
 
-func parseSwitch(text string) (bool, error) {
-	switch strings.ToLower(text) {
-	case "enabled", "t":
-		return true, nil
-	case "disabled", "f":
-		return false, nil
-	}
-	return units.ParseBool(text)
-}
-
 // takeSwitch reads a variable that is off by default.
 func (s *Server) takeSwitch(name string) (bool, error) {
 	text := cmp.Or(s.env.take(name), "off")
-	on, err := parseSwitch(text)
+	on, err := units.ParseSwitch(text)
 	if err != nil {
 		return false, fmt.Errorf("%s must be on or off, not %.40q", name, text)
 	}
@@ -70,7 +60,7 @@ func (s *Server) applyVariables() error {
 		s.setConsoleURL(text, redirect)
 	}
 	if text := s.env.take("MINIO_BROWSER"); text != "" {
-		on, err := parseSwitch(text)
+		on, err := units.ParseSwitch(text)
 		if err != nil {
 			return fmt.Errorf("MINIO_BROWSER must be on or off, not %q", text)
 		}
@@ -101,12 +91,12 @@ func (s *Server) applyDefaultBuckets() error {
 }
 
 func isOff(text string) bool {
-	on, err := parseSwitch(text)
+	on, err := units.ParseSwitch(text)
 	return err == nil && !on
 }
 
 func isOn(text string) bool {
-	on, err := parseSwitch(text)
+	on, err := units.ParseSwitch(text)
 	return err == nil && on
 }
 

@@ -955,9 +955,10 @@ var findings = []finding{
 	{
 		// Health stays ok, because the restarts that end this finding wait for that.
 		code: admin.ReasonSettingsDiffer, health: admin.HealthOK, severity: admin.SeverityWarning, alertAfter: time.Hour,
-		means: "nodes use different root keys, or different values of a setting that changes the responses to clients",
-		risk: "the result of a request depends on the node. " +
-			"For example, an upload can be refused, stored unencrypted, or stored in the wrong bucket",
+		means: "nodes use different root keys, or different values of a setting that changes the responses to clients, " +
+			"or a setting is outside its [range](configuration.md)",
+		risk: "where nodes differ, an upload can be refused, stored unencrypted, or stored in the wrong bucket, depending on the node. " +
+			"A value that is out of range still applies, and can drop notifications or stall healing",
 		do: "give all nodes the same root key. For another setting, set one value with `partctl config set`, and " +
 			"[remove the nodes' own values](../guides/settings.md#remove-an-override). `partctl health` shows the steps",
 		found: func(s *admin.Status) string { return settingDifferencesMessage(s.SettingsDiffer) },

@@ -9,11 +9,28 @@ import (
 )
 
 func settingDifferencesMessage(all admin.SettingDifferences) string {
-	var texts []string
+	var differing, texts []string
 	for _, d := range all {
-		texts = append(texts, settingDifferenceDescribe(d))
+		if d.OutOfRange == "" {
+			differing = append(differing, settingDifferenceDescribe(d))
+			continue
+		}
+		var users []admin.NodeRef
+		for _, n := range d.Nodes {
+			users = append(users, n.Node)
+		}
+		texts = append(texts, fmt.Sprintf("%s on %s: %s", d.Key, firstNames(users), d.OutOfRange))
 	}
-	return when(len(all) > 0, "nodes answer clients differently: "+strings.Join(texts, "; "))
+	if len(differing) > 0 {
+		texts = append(texts, "nodes answer clients differently: "+strings.Join(differing, "; "))
+	}
+	return strings.Join(texts, "; ")
+}
+
+func firstNames(nodes []admin.NodeRef) string {
+	named := nodes[:min(len(nodes), namedLapses)]
+	more := len(nodes) - len(named)
+	return names(named) + when(more > 0, " "+words.More(more))
 }
 
 func settingDifferenceDescribe(d admin.SettingDifference) string {
@@ -26,9 +43,7 @@ func settingDifferenceDescribe(d admin.SettingDifference) string {
 		users[n.Value] = append(users[n.Value], n.Node)
 	}
 	for _, value := range values {
-		named := users[value][:min(len(users[value]), namedLapses)]
-		more := len(users[value]) - len(named)
-		texts = append(texts, fmt.Sprintf("%.200q on %s", value, names(named))+when(more > 0, " "+words.More(more)))
+		texts = append(texts, fmt.Sprintf("%.200q on %s", value, firstNames(users[value])))
 	}
 	return d.Key + " is " + strings.Join(texts, ", but ")
 }

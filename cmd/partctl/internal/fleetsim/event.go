@@ -3,7 +3,6 @@ package fleetsim
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -54,7 +53,7 @@ func ParseEvent(text string) (Event, error) {
 		}
 	case e.Kind == AddNode && hasArgument:
 		drives, size, _ := strings.Cut(argument, "x")
-		if e.Drives, err = strconv.Atoi(drives); err == nil {
+		if e.Drives, err = units.ParseInt[int](drives); err == nil {
 			e.Capacity, err = units.ParseBytes(size)
 		}
 		if err != nil || e.Drives < 1 || e.Drives > maxDrivesPerNode || e.Capacity < MinCapacity || e.Capacity > MaxCapacity {

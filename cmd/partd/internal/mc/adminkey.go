@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/partstore/partstore/internal/units"
 )
 
 // generatedKeyLength is the longest access key that every MinIO release accepts.
@@ -48,16 +50,19 @@ func (k *keySettings) setPolicy(path string) (err error) {
 }
 
 func (k *keySettings) setExpiry(text string) error {
-	for _, layout := range []string{time.DateOnly, "2006-01-02T15:04", "2006-01-02T15:04:05", time.RFC3339} {
+	for _, layout := range []string{time.DateOnly, "2006-01-02T15:04", "2006-01-02T15:04:05"} { // local, as in MinIO's mc
 		if t, err := time.ParseInLocation(layout, text, time.Local); err == nil {
 			return k.expireAt(t)
 		}
+	}
+	if t, err := units.ParseTime(text); err == nil {
+		return k.expireAt(t)
 	}
 	return errors.New("write a date or a time, as in 2030-01-31 or 2030-01-31T12:00:00Z")
 }
 
 func (k *keySettings) setLifetime(text string) error {
-	lifetime, err := time.ParseDuration(text)
+	lifetime, err := units.ParseDuration(text)
 	if err != nil {
 		return errors.New("write a duration, as in 720h")
 	}

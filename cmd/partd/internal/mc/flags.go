@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/secretarg"
+	"github.com/partstore/partstore/internal/units"
 )
 
 // flagSet has flags with several names, which are given in one string. One dash is as good as two.
@@ -20,7 +21,10 @@ func (f flagSet) names() secretarg.Names { return secretarg.FlagNames(f.set, com
 
 func (f flagSet) boolVar(to *bool, names string) {
 	for name := range strings.FieldsSeq(names) {
-		f.set.BoolVar(to, name, *to, "")
+		f.set.BoolFunc(name, "", func(text string) (err error) {
+			*to, err = units.ParseSwitch(text)
+			return err
+		})
 	}
 }
 

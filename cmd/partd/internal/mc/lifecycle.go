@@ -11,7 +11,6 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -101,7 +100,7 @@ func (f *lifecycleFlags) define(flags flagSet) {
 		"noncurrent-expire-newer newer-noncurrentversions-expiration": &f.noncurrent.Newer,
 	} {
 		flags.each(names, func(text string) (err error) {
-			if *to, err = strconv.Atoi(text); err != nil || *to < 1 {
+			if *to, err = units.ParseInt[int](text); err != nil || *to < 1 {
 				return errors.New("give a whole number above 0")
 			}
 			return nil

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/partstore/partstore/cmd/internal/newdisk"
 	"github.com/partstore/partstore/internal/host/nextboot"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node"
@@ -25,9 +26,8 @@ type Request struct {
 
 // User is the account that runs the node.
 type User struct {
-	Name     string
-	UID, GID int
-	Do       func(func() error) error // runs a function with the account's permissions
+	newdisk.User
+	Do func(func() error) error // runs a function with the account's permissions
 }
 
 func (u User) canWrite(dir string) bool {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/cmd/internal/newdisk"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/vfs"
@@ -87,31 +88,16 @@ func (d *disk) examine(user User) (err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w; check that the new disk is mounted, and not the old one", err)
 	}
-	d.stray, err = d.findStray()
+	d.stray, err = d.fileSystem().Stray()
 	return err
 }
 
-// findStray returns an entry of the file system that neither mkfs nor an interrupted attempt has made, or "".
-func (d disk) findStray() (stray string, _ error) {
+// fileSystem returns the disk, with what an interrupted attempt may have left on it.
+func (d disk) fileSystem() newdisk.Disk {
 	dir := vfs.Resolve(d.dir)
-	err := filepath.WalkDir(vfs.Resolve(d.mount), func(path string, e fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case path == dir && d.owned && d.vacant:
-			return fs.SkipDir
-		case e.IsDir() && vfs.Within(dir, path):
-		case e.IsDir() && vfs.IsSystemEntry(e.Name()):
-			return fs.SkipDir
-		case vfs.IsSystemEntry(e.Name()):
-		case d.data && e.Type().IsRegular() && isMarker(path, dir):
-		default:
-			stray = path
-			return fs.SkipAll
-		}
-		return nil
-	})
-	return stray, err
+	return newdisk.Disk{Mount: d.mount, Dir: d.dir, Expected: func(path string, e fs.DirEntry) bool {
+		return path == dir && d.owned && d.vacant || d.data && e.Type().IsRegular() && isMarker(path, dir)
+	}}
 }
 
 func isMarker(path, dataDir string) bool {
@@ -126,9 +112,9 @@ func (d disk) checkNew() error {
 	case d.target != "" && !d.owned:
 		return fmt.Errorf("%s leads through a symbolic link; if the new disk is mounted at %s, give that path", mount, terminal.Word(d.target))
 	case !d.mounted:
-		return fmt.Errorf("%s is not the mount point of a disk; mount the new disk first, and give its mount point", mount)
+		return newdisk.NotMounted(d.mount)
 	case d.stray != "":
-		return fmt.Errorf("the file system at %s is not empty: it contains %s; mount an empty one", mount, terminal.Word(d.stray))
+		return newdisk.NotEmpty(d.mount, d.stray)
 	}
 	return nil
 }
@@ -136,42 +122,8 @@ func (d disk) checkNew() error {
 // handOver gives the directories from the mount point down to d.dir to the user. It first writes the note, if there is
 // one, so that the node can never start there without it.
 func (d disk) handOver(user User, note *datadir.Replacement) error {
-	root, err := os.OpenRoot(d.mount)
-	if err != nil {
-		return err
+	if note == nil {
+		return d.fileSystem().Give(user.User, nil)
 	}
-	defer func() { _ = root.Close() }() // nothing is buffered
-
-	// The operator may have taken long to answer.
-	d.mounted = datadir.IsMountPoint(d.mount)
-	if d.stray, err = d.findStray(); err != nil {
-		return err
-	}
-	if err := d.checkNew(); err != nil {
-		return err
-	}
-	below, err := filepath.Rel(d.mount, vfs.Resolve(d.dir))
-	if err != nil {
-		return err
-	}
-	if err := root.MkdirAll(below, 0o700); err != nil {
-		return err
-	}
-	var paths []string
-	for at := below; at != "."; at = filepath.Dir(at) {
-		paths = append(paths, at)
-	}
-	paths = append(paths, ".")
-	if note != nil {
-		if err := datadir.SaveReplacement(d.dir, *note); err != nil {
-			return err
-		}
-		paths = append(paths, filepath.Join(below, datadir.ReplacementFile))
-	}
-	for _, path := range slices.Backward(paths) { // d.dir is last, because its owner shows that this step is done
-		if err := root.Lchown(path, user.UID, user.GID); err != nil {
-			return fmt.Errorf("give %s to user %s, which needs root: %w", terminal.Word(d.mount), user.Name, err)
-		}
-	}
-	return nil
+	return d.fileSystem().Give(user.User, func() (string, error) { return datadir.ReplacementFile, datadir.SaveReplacement(d.dir, *note) })
 }

@@ -38,6 +38,7 @@ func TestPlanStart(t *testing.T) {
 		"drives":        func(f *machineFacts) { f.usedDrives = 1 },
 		"absent":        func(f *machineFacts) { f.absentDirs = []string{"/mnt/b"} },
 		"mirror":        func(f *machineFacts) { f.mirror, f.usedDrives = true, 1 },
+		"all-new":       func(f *machineFacts) { f.rootDisks = []disk{{}} },
 		"stale":         func(f *machineFacts) { f.staleMirror = true },
 		"silent":        func(f *machineFacts) { f.silentPeer = true },
 		"only-voter":    func(f *machineFacts) { f.vote = datadir.VoteAlone },
@@ -51,6 +52,7 @@ func TestPlanStart(t *testing.T) {
 	for scene, want := range map[string]string{
 		"":                    "!needs a join token",
 		"token":               "[chown join start]",
+		"token all-new":       "[chown-others chown join start]",
 		"token running":       "[stop chown join start]",
 		"token drives absent": "[chown join start]",
 		"token absent":        "!mount them first",

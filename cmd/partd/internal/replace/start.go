@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/partstore/partstore/internal/host/systemd"
@@ -70,6 +71,12 @@ func (c *Command) describe(m machine, s step) string {
 		return "stop the service"
 	case changeOwner:
 		return c.describeHandOver(m.disk)
+	case changeOtherOwners:
+		var lines []string
+		for _, d := range m.rootDisks {
+			lines = append(lines, c.describeHandOver(d))
+		}
+		return strings.Join(lines, "\n  - ")
 	case recoverMirror:
 		return fmt.Sprintf("recover node %s of cluster %s from the mirror in %s",
 			terminal.Word(m.newest.Identity.Name), m.newest.Cluster, terminal.Word(m.newest.Dir))
@@ -85,7 +92,7 @@ func (c *Command) describe(m machine, s step) string {
 }
 
 func (c *Command) describeHandOver(d disk) string {
-	return fmt.Sprintf("give the empty file system at %s to user %s", terminal.Word(d.mount), c.User.Name)
+	return "give " + d.fileSystem().Describe(c.User.User)
 }
 
 // start executes a plan.
@@ -116,6 +123,13 @@ func (c *Command) take(ctx context.Context, m machine, s step, note *datadir.Rep
 		return systemd.Run(ctx, "stop", systemd.Unit)
 	case changeOwner:
 		return m.disk.handOver(c.User, note)
+	case changeOtherOwners:
+		for _, d := range m.rootDisks {
+			if err := d.handOver(c.User, nil); err != nil {
+				return err
+			}
+		}
+		return nil
 	case joinCluster:
 		if err := c.User.Do(func() error { return datadir.SaveReplacement(m.dataDir, *note) }); err != nil || c.Token == "" {
 			return err

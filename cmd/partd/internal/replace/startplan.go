@@ -20,6 +20,7 @@ type machineFacts struct {
 	member      bool     // the data directory holds a node of a cluster
 	usedDrives  int      // drives with data on other disks
 	absentDirs  []string // directories on other disks that have neither a drive nor a new disk
+	rootDisks   []disk   // the new disks in place of all other drives that the node cannot write to yet
 	lostAllData bool     // the member has no drive to start with, and one of them was in disk.dir
 
 	// These matter only if member is false.
@@ -38,12 +39,13 @@ type machineFacts struct {
 type step string
 
 const (
-	stopService   step = "stop"
-	changeOwner   step = "chown"
-	joinCluster   step = "join"
-	recoverMirror step = "recover"
-	createDrive   step = "create"
-	startService  step = "start"
+	stopService       step = "stop"
+	changeOwner       step = "chown"
+	changeOtherOwners step = "chown-others"
+	joinCluster       step = "join"
+	recoverMirror     step = "recover"
+	createDrive       step = "create"
+	startService      step = "start"
 )
 
 // startPlan says how the node comes to run.
@@ -81,6 +83,9 @@ func planStart(f machineFacts) (p startPlan, err error) {
 	}
 	if offline != "" && f.running && f.service {
 		p.steps = append(p.steps, stopService)
+	}
+	if offline != "" && len(f.rootDisks) > 0 {
+		p.steps = append(p.steps, changeOtherOwners)
 	}
 	if offline != "" && !f.disk.owned { // otherwise that waits until the old drive is known
 		p.steps = append(p.steps, changeOwner)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
@@ -46,13 +48,7 @@ func (c *Command) survey(ctx context.Context) (m machine, err error) {
 		m.lostAllData = !responds && c.Node.NoChunksInDataDir && m.lacksDrives(id)
 		return m, nil
 	}
-	for _, dir := range slices.DeleteFunc(slices.Clone(m.driveDirs), m.disk.contains) {
-		if _, _, err := chunkstore.Identify(vfs.OS{}, dir); err == nil {
-			m.usedDrives++
-		} else if !c.isNewDisk(dir) {
-			m.absentDirs = append(m.absentDirs, dir)
-		}
-	}
+	c.surveyOtherDrives(&m)
 	if err := c.surveyPast(&m); err != nil {
 		return m, err
 	}
@@ -60,10 +56,37 @@ func (c *Command) survey(ctx context.Context) (m machine, err error) {
 	return m, err
 }
 
-// isNewDisk reports whether an empty file system is mounted at dir, so that its drive is not merely unmounted.
-func (c *Command) isNewDisk(dir string) bool {
-	d := disk{mount: dir, dir: dir, mounted: datadir.IsMountPoint(dir)}
-	return d.examine(c.User) == nil && d.owned && d.checkNew() == nil
+// surveyOtherDrives looks at the drives of a machine whose data directory is lost.
+func (c *Command) surveyOtherDrives(m *machine) {
+	for _, dir := range slices.DeleteFunc(slices.Clone(m.driveDirs), m.disk.contains) {
+		if _, _, err := chunkstore.Identify(vfs.OS{}, dir); err == nil {
+			m.usedDrives++
+		} else if d, isNew := c.newDiskFor(dir); !isNew {
+			m.absentDirs = append(m.absentDirs, dir)
+		} else if !d.owned {
+			m.rootDisks = append(m.rootDisks, d)
+		}
+	}
+	if m.usedDrives > 0 { // the node keeps its identity, so each of those disks replaces a drive in a run of its own
+		for _, d := range m.rootDisks {
+			m.absentDirs = append(m.absentDirs, d.dir)
+		}
+		m.rootDisks = nil
+	}
+}
+
+// newDiskFor reports whether an empty file system is mounted at dir, so that its drive is not merely unmounted. If dir does not
+// exist, the file system can be mounted at its parent, unless that is a directory such as /mnt, below which disks are mounted.
+func (c *Command) newDiskFor(dir string) (d disk, isNew bool) {
+	mount := dir
+	if _, err := os.Lstat(dir); errors.Is(err, fs.ErrNotExist) && filepath.Dir(filepath.Dir(dir)) != "/" {
+		mount = filepath.Dir(dir)
+	}
+	d, err := locate(mount, c.Node.DataDir, []string{dir}, nil)
+	if err != nil || d.data || d.examine(c.User) != nil {
+		return d, false
+	}
+	return d, d.checkNew() == nil
 }
 
 // responds is false only if nothing listens at the node's admin address.

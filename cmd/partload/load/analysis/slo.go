@@ -12,8 +12,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/partstore/partstore/cmd/partload/load/report"
+	"github.com/partstore/partstore/internal/units"
 )
 
 // SLO is a list of objectives, all of which a run must meet.
@@ -24,8 +26,8 @@ type term struct {
 	bound                              float64 // the limit, measured in unit
 }
 
-// units returns the units allowed for a figure, each with the factor that converts it to the report's unit.
-func units(figure string) map[string]float64 {
+// unitsOf returns the units allowed for a figure, each with the factor that converts it to the report's unit.
+func unitsOf(figure string) map[string]float64 {
 	switch figure {
 	case "p50", "p90", "p95", "p99", "p999", "max", "ttfb_p50", "ttfb_p99", "gap":
 		return map[string]float64{"us": 0.001, "ms": 1, "s": 1000, "m": 60_000}
@@ -41,6 +43,8 @@ func units(figure string) map[string]float64 {
 	return nil
 }
 
+var timeUnits = map[time.Duration]string{time.Microsecond: "us", time.Millisecond: "ms", time.Second: "s", time.Minute: "m"}
+
 var termForm = regexp.MustCompile(`^(?:(\w+)\.)?(\w+)\s*(<=|>=|==|<|>)\s*(\d*\.?\d+)\s*(\S*)$`)
 
 // ParseSLO reads terms such as "put.p99<80ms,errors<0.1%,lost==0" for a workload with
@@ -52,8 +56,13 @@ func ParseSLO(s string, operations []string) (slo SLO, err error) {
 			return nil, fmt.Errorf("%q: expected [OPERATION.]FIGURE, one of < <= == >= >, and a number, such as put.p99<80ms", text)
 		}
 		t := term{text: m[0], op: m[1], figure: m[2], comparison: m[3], unit: m[5]}
-		t.bound, err = strconv.ParseFloat(m[4], 64)
-		if err := cmp.Or(err, t.check(operations)); err != nil {
+		if t.bound, err = strconv.ParseFloat(m[4], 64); err != nil {
+			return nil, fmt.Errorf("%.64q: the number is too large", text)
+		}
+		if d, err := units.ParseDuration("1" + t.unit); err == nil {
+			t.unit = cmp.Or(timeUnits[d], t.unit)
+		}
+		if err := t.check(operations); err != nil {
 			return nil, fmt.Errorf("%q: %w", text, err)
 		}
 		slo = append(slo, t)
@@ -62,7 +71,7 @@ func ParseSLO(s string, operations []string) (slo SLO, err error) {
 }
 
 func (t term) check(operations []string) error {
-	switch known := units(t.figure); {
+	switch known := unitsOf(t.figure); {
 	case known == nil:
 		return errors.New("the metrics are p50 p90 p95 p99 p999 max ttfb_p50 ttfb_p99 rate mib errors failed gap lost wrong false_404")
 	case known[t.unit] == 0:
@@ -118,7 +127,7 @@ func (slo SLO) Apply(r *report.Report) {
 // slowest returns the operation with the highest p99 among those that have an objective for their latency, or "".
 func (slo SLO) slowest(r *report.Report) (name string) {
 	for _, next := range slices.Sorted(maps.Keys(r.Operations)) {
-		timed := slices.ContainsFunc(slo, func(t term) bool { return t.covers(next) && units(t.figure)["ms"] > 0 })
+		timed := slices.ContainsFunc(slo, func(t term) bool { return t.covers(next) && unitsOf(t.figure)["ms"] > 0 })
 		if timed && r.Operations[next].P99 > r.Operations[name].P99 {
 			name = next
 		}
@@ -132,7 +141,7 @@ var stageFigures = strings.Fields("p50 p90 p95 p99 p999 max ttfb_p50 ttfb_p99 er
 const notMeasured = "not measured"
 
 func (t term) evaluate(r *report.Report) report.Objective {
-	v := t.measure(r) / units(t.figure)[t.unit]
+	v := t.measure(r) / unitsOf(t.figure)[t.unit]
 	if math.IsNaN(v) {
 		return report.Objective{Term: t.text, Measured: notMeasured}
 	}

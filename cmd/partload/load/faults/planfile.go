@@ -7,7 +7,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -24,6 +23,9 @@ func ReadPlan(path string) (Plan, error) {
 	text, err := textfile.ReadBytes(path, textfile.MaxMiB)
 	if err != nil {
 		return Plan{}, err
+	}
+	if err := yaml.Unmarshal(text, new(yaml.Node)); err != nil {
+		return Plan{}, fmt.Errorf("plan %s: %w", path, textfile.ExplainYAML(string(text), err))
 	}
 	p, err := parsePlan(bytes.NewReader(text))
 	if err != nil {
@@ -123,7 +125,7 @@ func word[T ~string](w *T) func(*yaml.Node) error {
 }
 
 func (f *Fault) readPercent(n *yaml.Node) (err error) {
-	if f.Percent, err = strconv.Atoi(n.Value); err != nil || f.Percent < 1 || f.Percent > 100 {
+	if f.Percent, err = units.ParseInt[int](n.Value); err != nil || f.Percent < 1 || f.Percent > 100 {
 		return fmt.Errorf("%q is not a number from 1 to 100", n.Value)
 	}
 	return nil
@@ -139,7 +141,7 @@ func (f *Fault) readNodes(n *yaml.Node) error {
 		items = n.Content
 	}
 	for _, item := range items {
-		node, err := strconv.Atoi(item.Value)
+		node, err := units.ParseInt[int](item.Value)
 		if err != nil || node < 1 || slices.Contains(f.Nodes, node) {
 			return fmt.Errorf("%q: expected a number from 1, a list of different numbers, leader, follower or each", item.Value)
 		}

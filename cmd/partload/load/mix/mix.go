@@ -27,7 +27,7 @@ type Mix struct {
 	Weight int    `yaml:"-"` // relative to the other mixes of the run
 
 	// Defaults for the flags with the same names.
-	Clients int
+	Clients Count
 	Rate    Rate
 	Nodes   string
 
@@ -37,9 +37,9 @@ type Mix struct {
 
 // Keys describes the keys that a mix uses.
 type Keys struct {
-	Count   int     // default 1000
+	Count   Count   // default 1000
 	Hot     float64 // exponent of Zipf's law; 0: all are equally likely
-	Preload int     // keys written before the measurement; default 4, or all if Size is given
+	Preload Count   // keys written before the measurement; default 4, or all if Size is given
 	Size    Sizes   // the size of preloaded objects; default: that of the first step that writes
 }
 
@@ -63,8 +63,8 @@ type Step struct {
 	Share    *float64 `yaml:"weight" json:"-"` // the weight as written in the file; default 1
 	Size     Sizes    // for put, upload, abort and range
 	Part     Sizes    // the part size for upload and abort; default 8MiB
-	Parallel int      // parts at a time; default 1
-	Page     int      // keys in a page of list; default 40
+	Parallel Count    // parts at a time; default 1
+	Page     Count    // keys in a page of list; default 40
 }
 
 // Stores reports whether the step creates an object.
@@ -103,7 +103,10 @@ func Load(names string) (mixes []Mix, err error) {
 func Parse(file []byte) (Mix, error) {
 	m := Mix{Weight: 1, Keys: Keys{Count: 1000}}
 	var doc yaml.Node
-	if err := cmp.Or(yaml.Unmarshal(file, &doc), yamlkeys.Check(&doc)); err != nil {
+	if err := yaml.Unmarshal(file, &doc); err != nil {
+		return m, textfile.ExplainYAML(string(file), err)
+	}
+	if err := yamlkeys.Check(&doc); err != nil {
 		return m, err
 	}
 	d := yaml.NewDecoder(bytes.NewReader(file))

@@ -8,8 +8,12 @@ import (
 	"math"
 	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/partstore/partstore/internal/units"
 )
 
 // weigh turns the weights of the steps into whole numbers with the same proportions.
@@ -50,30 +54,42 @@ func checkMisreads(file []byte) error {
 		case !first && doc.Content[0].Tag != "!!null":
 			return atLine(&doc, errors.New("a workload file holds one YAML document; put each mix in its own file"))
 		}
-		if err := checkCounts(&doc); err != nil {
+		if err := checkWeights(&doc); err != nil {
 			return err
 		}
 	}
 }
 
-// misreadCount matches 1.000, which the decoder reads as 1, and 010, which it reads as 8.
-var misreadCount = regexp.MustCompile(`^(\d+\.\d{3}|0+[1-9]\d+)$`)
+var (
+	thousands   = regexp.MustCompile(`^\d+\.\d{3}$`) // the decoder reads 1.000 as 1
+	leadingZero = regexp.MustCompile(`^0+[1-9]\d+$`) // and 010 as 8
+)
 
-// checkCounts refuses counts that are not whole numbers, which the decoder would truncate, and empty weights.
-func checkCounts(n *yaml.Node) error {
+// Count is a whole number in a workload file.
+type Count int
+
+// UnmarshalYAML implements yaml.Unmarshaler. It also accepts a whole number that YAML reads as a fraction, such as 1e4.
+func (c *Count) UnmarshalYAML(n *yaml.Node) error {
+	text := n.Value
+	var number float64
+	if n.Tag == "!!float" && strings.ContainsAny(text, ".eE") && !thousands.MatchString(text) && n.Decode(&number) == nil {
+		text = strconv.FormatFloat(number, 'f', -1, 64)
+	}
+	count, err := units.ParseInt[int](text)
+	*c = Count(count)
+	return atLine(n, err)
+}
+
+// checkWeights refuses weights that are empty, or that the decoder would read as octal.
+func checkWeights(n *yaml.Node) error {
 	for i, child := range n.Content {
-		if n.Kind == yaml.MappingNode && i%2 == 1 {
-			var number float64
-			key := n.Content[i-1].Value
-			if key == "weight" && child.Tag == "!!null" {
-				return atLine(child, errors.New("weight needs a value"))
-			}
-			if slices.Contains([]string{"clients", "count", "preload", "parallel", "page"}, key) && child.Decode(&number) == nil &&
-				(number != math.Trunc(number) || misreadCount.MatchString(child.Value)) {
-				return atLine(child, fmt.Errorf("%s %s: expected a whole number without separators or leading zeros", key, child.Value))
-			}
+		switch isWeight := n.Kind == yaml.MappingNode && i%2 == 1 && n.Content[i-1].Value == "weight"; {
+		case isWeight && child.Tag == "!!null":
+			return atLine(child, errors.New("weight needs a value"))
+		case isWeight && leadingZero.MatchString(child.Value):
+			return atLine(child, fmt.Errorf("weight %s: expected a number without leading zeros", child.Value))
 		}
-		if err := checkCounts(child); err != nil {
+		if err := checkWeights(child); err != nil {
 			return err
 		}
 	}

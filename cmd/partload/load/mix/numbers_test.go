@@ -32,13 +32,22 @@ func TestMisreadNumbersAreRefused(t *testing.T) {
 		"mix: [{do: put, size: 1, weight: .nan}]": "weight NaN",
 		`mix: [{do: put, size: "1,024KiB"}]`:      "thousands",
 		"mix: [{do: put, size: 1, weight: }]":     "weight needs a value",
-		step + "clients: 2.5":                     "line 2: clients 2.5",
-		step + "keys: {count: 10.000}":            "count 10.000",
-		step + "clients: 010":                     "leading zeros",
+		step + "clients: 2.5":                     `line 2: "2.5" is not a whole number`,
+		step + "keys: {count: 10.000}":            `"10.000" is not a whole number`,
+		"mix: [{do: put, size: 1, weight: 010}]":  "leading zeros",
+		"```\n" + step:                            "code fence",
 		step + "---\n" + step:                     "one YAML document",
 	} {
 		if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Parse(%q) = %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestCountsAsPeopleTypeThem(t *testing.T) {
+	for _, text := range []string{"10", "010", `"10"`, "1e1", "10.0"} {
+		if m, err := Parse([]byte("mix: [{do: put, size: 1}]\nclients: " + text)); err != nil || m.Clients != 10 {
+			t.Errorf("clients: %s = %d, %v", text, m.Clients, err)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package mix
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -39,12 +40,12 @@ func ParseRate(s string) (Rate, error) {
 // perSecond parses a rate, and returns NaN if it is invalid.
 func perSecond(s string) float64 {
 	number, unit, _ := strings.Cut(s, "/")
-	seconds := map[string]float64{"": 1, "s": 1, "sec": 1, "m": 60, "min": 60, "h": 3600}[strings.TrimSpace(unit)]
+	per, errUnit := units.ParseDuration("1" + cmp.Or(strings.TrimSpace(unit), "s"))
 	n, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
-	if err != nil || seconds == 0 {
+	if err != nil || errUnit != nil || strings.ContainsAny(unit, ".0123456789") {
 		return math.NaN()
 	}
-	return n / seconds
+	return n / per.Seconds()
 }
 
 // UnmarshalYAML implements yaml.Unmarshaler. A ramp may be {from, to, over} too.

@@ -92,7 +92,7 @@ func cutWeight(s string) (item string, weight int, err error) {
 	if !weighted {
 		return item, 1, nil
 	}
-	if weight, err = strconv.Atoi(strings.TrimSpace(digits)); err != nil || weight < 1 || weight > maxWeight {
+	if weight, err = units.ParseInt[int](digits); err != nil || weight < 1 || weight > maxWeight {
 		return "", 0, fmt.Errorf("weight %q: expected a whole number from 1 to %d", digits, maxWeight)
 	}
 	return item, weight, nil

@@ -540,8 +540,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Nodes use different root keys, or different values of a setting that changes the responses to clients."
-          description: "Impact: the result of a request depends on the node. For example, an upload can be refused, stored unencrypted, or stored in the wrong bucket. Fix: give all nodes the same root key. For another setting, set one value with partctl config set, and remove the nodes' own values. partctl health shows the steps."
+          summary: "Nodes use different root keys, or different values of a setting that changes the responses to clients, or a setting is outside its range."
+          description: "Impact: where nodes differ, an upload can be refused, stored unencrypted, or stored in the wrong bucket, depending on the node. A value that is out of range still applies, and can drop notifications or stall healing. Fix: give all nodes the same root key. For another setting, set one value with partctl config set, and remove the nodes' own values. partctl health shows the steps."
           runbook: docs/reference/health-codes.md#settings_differ
       - alert: PartstoreProvisioningDiffers
         expr: max by (job) (max_over_time(partstore_finding{code="provisioning_differs",severity="warning"}[2m])) > 0

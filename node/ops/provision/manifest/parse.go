@@ -3,7 +3,6 @@ package manifest
 import (
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -56,11 +55,11 @@ func Join(errs []error) error {
 
 func (v value) revision() uint64 {
 	text := v.text()
-	n, err := strconv.ParseUint(text, 10, 63)
-	if text != "" && (err != nil || n == 0) {
+	n, err := units.ParseInt[int64](text)
+	if text != "" && (err != nil || n < 1) {
 		v.fail("expected a whole number from 1 to %d", uint64(MaxRevision))
 	}
-	return n
+	return uint64(max(n, 0))
 }
 
 func section[T any](items *[]T, read func(Item, value) T) func(value) {
@@ -216,7 +215,7 @@ func readBucket(item Item, v value) Bucket {
 		"owner":        into(&b.Owner, value.text),
 		"policy":       into(&b.Policy, value.document),
 		"public_read":  into(&b.PublicRead, value.prefixes),
-		"cors_origins": into(&b.CORSOrigins, value.list),
+		"cors_origins": into(&b.CORSOrigins, value.origins),
 		"quota":        into(&b.Quota, value.quota),
 		"acls":         optional(&b.ACLs, value.boolean),
 

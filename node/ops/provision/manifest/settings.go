@@ -3,7 +3,6 @@ package manifest
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -67,9 +66,18 @@ func (v value) methods() (all []any) {
 	return all
 }
 
+func (v value) origins() *[]string {
+	origins := *v.list()
+	for i, origin := range origins {
+		origins[i] = units.NormalOrigin(origin)
+	}
+	slices.Sort(origins)
+	return new(slices.Compact(origins))
+}
+
 // seconds reads a duration. A bare number counts seconds, as in the S3 API.
 func (v value) seconds() int64 {
-	if n, err := strconv.ParseUint(v.node.Value, 10, 31); err == nil {
+	if n, err := units.ParseInt[int32](v.node.Value); err == nil && n >= 0 {
 		return int64(n)
 	}
 	d := v.duration()

@@ -193,10 +193,8 @@ func (v value) expiry() *Expiry {
 	if d, ok := parsePeriod(text); ok {
 		return &Expiry{After: d}
 	}
-	for _, layout := range []string{time.DateOnly, time.RFC3339, "2006-01-02 15:04:05Z07:00"} {
-		if at, err := time.Parse(layout, strings.ToUpper(text)); err == nil && at.Year() >= 2000 && at.Year() <= 2200 {
-			return &Expiry{At: at.UTC().Truncate(time.Second)}
-		}
+	if at, err := units.ParseDateOrTime(text); err == nil && at.Year() >= 2000 && at.Year() <= 2200 {
+		return &Expiry{At: at.Truncate(time.Second)}
 	}
 	v.fail("expected a duration (30d, 1y), a date (2030-01-31) or a time with its zone (2030-01-31T12:00:00Z) in the years 2000 to 2200, or never")
 	return nil

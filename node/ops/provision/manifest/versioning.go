@@ -2,7 +2,6 @@ package manifest
 
 import (
 	"regexp"
-	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -19,8 +18,8 @@ type Retention struct {
 // versioning reads a boolean, or one of the words of the S3 API.
 func (v value) versioning() bool {
 	text := v.text()
-	if enabled := strings.EqualFold(text, "enabled"); enabled || strings.EqualFold(text, "suspended") {
-		return enabled
+	if strings.EqualFold(text, "suspended") {
+		return false
 	}
 	enabled, err := units.ParseBool(text)
 	if err != nil && text != "" {
@@ -57,7 +56,7 @@ func (v value) shortRetention(text string) (r Retention) {
 	}
 	if m := retentionMode.FindStringSubmatch(text); m != nil {
 		r.Compliance = strings.EqualFold(m[1], "compliance")
-		r.Days, r.Years = parseCalendar(text[len(m[0]):])
+		r.Days, r.Years = units.ParseCalendar(text[len(m[0]):])
 	}
 	if r.Days == 0 && r.Years == 0 {
 		v.fail("expected none, or a mode and a period, such as governance:30d or compliance:1y")
@@ -75,8 +74,8 @@ func (v value) compliance() bool {
 
 func (v value) positive() int {
 	text := v.text()
-	n, err := strconv.ParseUint(text, 10, 31)
-	if text != "" && (err != nil || n == 0) {
+	n, err := units.ParseInt[int32](text)
+	if text != "" && (err != nil || n < 1) {
 		v.fail("expected a whole number above zero")
 	}
 	return int(n)
