@@ -2,6 +2,7 @@ package released
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -40,7 +41,8 @@ func TestClusterSettingsDuringAnUpgrade(t *testing.T) {
 
 	const cure = "config set s3_region own"
 	expect("health", 0, "partctl "+cure)
-	if list := expect("config list", 0, "node2: own (environment)"); strings.Contains(list, "cluster") {
+	fromCluster := regexp.MustCompile(`(?m)^\S+ +\S+ +cluster `) // the meaning of a setting can have that word too
+	if list := expect("config list", 0, "node2: own (environment)"); fromCluster.MatchString(list) {
 		t.Errorf("the upgrade has promoted a value:\n%s", list)
 	}
 	expect(cure, 0, "remove the variable PARTSTORE_S3_REGION")
