@@ -99,11 +99,14 @@ var (
 )
 
 // help is what a command says of itself, and its flags. A program that does not know the
-// command tells of the one above.
+// command prints nothing, or in an earlier release tells of the one above.
 func help(t *testing.T, program, command string) (text string, flags []string) {
 	t.Helper()
 	args := append(words(command)[1:], "--help")
 	out, err := exec.CommandContext(t.Context(), program, args...).Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 2 { // the program has no such command
+		return "", nil
+	}
 	if err != nil {
 		t.Fatalf("%s --help: %v", command, err)
 	}
