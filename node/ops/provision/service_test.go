@@ -317,7 +317,7 @@ func TestCompileNamesEveryMistake(t *testing.T) {
 	for text, want := range map[string]string{
 		"buckets:\n  Media:":                                                           "line 2: bucket Media: invalid bucket name",
 		"buckets: {media: {public_read: ['a/*']}}":                                     "public_read: invalid prefix",
-		"buckets: {media: {cors_origins: ['https://a/app']}}":                             "cors_origins: invalid origin",
+		"buckets: {media: {cors_origins: ['https://a/app']}}":                          "cors_origins: invalid origin",
 		"buckets: {media: {cors_origins: ['https://*.*']}}":                            "only one wildcard",
 		"buckets: {media: {policy: {file: logs.json}}}":                                "bucket media: policy: ",
 		"{buckets: {media: {owner: a}}, users: {a: {groups: []}}}":                     "is restricted",
