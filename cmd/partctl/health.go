@@ -30,7 +30,7 @@ The exit status is 3 unless health is ok. Warnings, such as a failed backup, mak
 the first line "ok, but needs attention"; they count only with --strict.
 
 Commands that give up an offline node or a missing drive are listed only after
-out_grace (10 minutes by default), or once an empty drive is in its place. If you
+out_grace, or once an empty drive is in its place. If you
 know that it is lost permanently, --if-lost lists those commands now.
 
 docs/reference/health-codes.md explains every code. For more detail, "partctl
