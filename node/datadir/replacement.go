@@ -23,6 +23,8 @@ const ReplacementFile = "replacement.json"
 type Replacement struct {
 	Former layout.NodeID  `json:"former,omitzero"` // the node that had the old disk; zero if no trace file names it
 	Drive  layout.DriveID `json:"drive,omitzero"`  // the drive on the old disk; zero if no trace file names it
+	// Added lists the directories of the former node's added drives, if all its drives are lost. Each has a new disk.
+	Added []string `json:"added,omitempty"`
 }
 
 // SaveReplacement durably writes r to dir.

@@ -76,6 +76,32 @@ func TestReplaceAllDrivesOfANode(t *testing.T) {
 	m.follow(replaceGuide, 4)
 }
 
+// No setting names the drives that "partctl drive add" has added.
+func TestReplaceAllAddedDrivesOfANode(t *testing.T) {
+	testtier.Slow(t)
+	t.Parallel()
+	all := cluster(t, 3, 0)
+	first, m := all[0], all[2]
+	dirs := []string{"/mnt/a", "/mnt/b"}
+	for _, dir := range dirs {
+		m.mount(dir, "4g")
+		m.run("partctl drive add " + dir)
+		m.awaitSlots(m.driveIn(dir), `[1-9][0-9]* 0 0`)
+	}
+	first.until("partctl wait --for clean")
+
+	m.run("systemctl kill -s KILL partstore; umount /mnt/a /mnt/b")
+	for _, dir := range append(dirs, dataMount) {
+		m.mount(dir, "4g")
+	}
+	m.replaceDrive(dataMount + first.joinFlags())
+	for _, dir := range dirs {
+		m.driveIn(dir)
+		m.run("partd replace-drive " + dir + " | grep 'already uses'")
+	}
+	m.follow(replaceGuide, 4)
+}
+
 func TestRecoverOntoANewDisk(t *testing.T) {
 	testtier.Slow(t)
 	t.Parallel()

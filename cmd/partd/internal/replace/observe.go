@@ -135,7 +135,7 @@ func (c *Command) readNewDisk(d disk, id datadir.Identity) (f clusterFacts, err 
 	f.replaces = id.Known(f.holds).Replaces
 	note, err := datadir.LoadReplacement(c.Node.DataDir)
 	if note != nil {
-		f.former, f.formerDrive = note.Former, note.Drive
+		f.former, f.formerDrive, f.readded = note.Former, note.Drive, note.Added
 	}
 	return f, err
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
@@ -23,6 +24,14 @@ func (c *Command) retire(ctx context.Context, d disk, started bool) error {
 	}
 	if err := c.await(ctx, observe); err != nil {
 		return err
+	}
+	if dirs := f.toAdd(); d.data && len(dirs) > 0 && !c.DryRun {
+		if err := c.addAgain(ctx, f.self.ID, dirs); err != nil {
+			return err
+		}
+		if err := c.await(ctx, observe); err != nil {
+			return err
+		}
 	}
 	p, err := planRetirement(f)
 	if err != nil {
@@ -54,6 +63,26 @@ func (c *Command) retire(ctx context.Context, d disk, started bool) error {
 	}
 	c.showRemainder(f)
 	return c.removeNote(d)
+}
+
+// addAgain adds the new disks of a node that has lost all its drives, so that each old drive has a successor.
+func (c *Command) addAgain(ctx context.Context, node layout.NodeID, dirs []string) error {
+	client, err := c.client()
+	if err != nil {
+		return err
+	}
+	for _, dir := range dirs {
+		var added admin.ReplacedDrive
+		err := c.await(ctx, func() (err error) {
+			added.New, err = admin.AddDrive.Call(ctx, client, admin.DriveAddition{Node: node, Path: dir})
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("add %s as a drive: %w\nFix that, and repeat this command", terminal.Word(dir), err)
+		}
+		c.showWarnings(added)
+	}
+	return nil
 }
 
 func (c *Command) showRetirement(d disk, f clusterFacts, p retirePlan) {

@@ -19,6 +19,7 @@ type clusterFacts struct {
 	earlier     []layout.NodeID // the members that joined before self, and those that were removed
 	former      layout.NodeID   // the node that had this machine's old disk, if that is recorded
 	formerDrive layout.DriveID  // the drive on that disk, if that is recorded
+	readded     []string        // see datadir.Replacement.Added
 
 	dir      string         // of the new drive
 	data     bool           // the new disk has the data directory
@@ -185,17 +186,28 @@ func (f clusterFacts) planForDataDir() (retirePlan, error) {
 	}
 	others := lost.where(func(d drive) bool { return d.node.ID != f.self.ID })
 	if old := others.where(func(d drive) bool { return d.node.ID == f.former }); len(old) > 0 {
-		return f.retire(f.nextOfLostNode(old), false)
+		return f.retireLostNode(old, false)
 	}
-	return f.retire(f.nextOfLostNode(others.where(func(d drive) bool { return !d.Retired() })), true)
+	return f.retireLostNode(others.where(func(d drive) bool { return !d.Retired() }), true)
 }
 
-// nextOfLostNode returns the first of a predecessor's drives, if this node has a new one for each. Otherwise it returns all.
-func (f clusterFacts) nextOfLostNode(old drives) drives {
-	if len(old) > len(f.self.Stores) || slices.ContainsFunc(old, func(d drive) bool { return d.node.ID != old[0].node.ID }) {
-		return old
+// retireLostNode plans to replace the first of a predecessor's drives, if this node has a new one for each.
+func (f clusterFacts) retireLostNode(old drives, guessed bool) (retirePlan, error) {
+	switch {
+	case slices.ContainsFunc(old, func(d drive) bool { return d.node.ID != old[0].node.ID }):
+		return retirePlan{}, old.inDoubt()
+	case len(old) > max(len(f.self.Stores), 1):
+		return retirePlan{}, fmt.Errorf("%w\nIf the node has a new disk for each, add the others with \"partctl drive add\", "+
+			"and repeat this command without --old", old.inDoubt())
 	}
-	return old[:min(len(old), 1)]
+	return f.retire(old[:min(len(old), 1)], guessed)
+}
+
+// toAdd returns the directories in readded that are not drives of this node yet.
+func (f clusterFacts) toAdd() []string {
+	return slices.DeleteFunc(slices.Clone(f.readded), func(dir string) bool {
+		return slices.ContainsFunc(f.self.Stores, func(s admin.Store) bool { return datadir.SameDir(s.Dir, dir) })
+	})
 }
 
 func (f clusterFacts) planForEmptyDisk() (retirePlan, error) {

@@ -86,7 +86,11 @@ func (c *Command) describe(m machine, s step) string {
 		if m.usedDrives > 0 {
 			return "rejoin the cluster, and keep the data on the node's other drives"
 		}
-		return "join the cluster with a new node ID, because the node has no other drive"
+		text := "join the cluster with a new node ID, because the node has no other drive"
+		for _, dir := range m.readded {
+			text += "\n  - add " + terminal.Word(dir) + " as a drive"
+		}
+		return text
 	}
 	return "enable and start the service"
 }
@@ -104,7 +108,7 @@ func (c *Command) start(ctx context.Context, m machine, p startPlan) error {
 	}
 	var note *datadir.Replacement
 	if slices.Contains(p.steps, joinCluster) {
-		note = &datadir.Replacement{Former: m.trace.Node, Drive: m.trace.Drive}
+		note = &datadir.Replacement{Former: m.trace.Node, Drive: m.trace.Drive, Added: m.readded}
 	}
 	for _, s := range p.steps {
 		if err := c.take(ctx, m, s, note); err != nil {

@@ -20,6 +20,7 @@ import (
 type machine struct {
 	machineFacts
 	driveDirs []string
+	readded   []string // the new disks in place of added drives, which a node with a new ID does not know
 	trace     datadir.Trace
 	newest    datadir.Mirror
 }
@@ -61,17 +62,25 @@ func (c *Command) surveyOtherDrives(m *machine) {
 	for _, dir := range slices.DeleteFunc(slices.Clone(m.driveDirs), m.disk.contains) {
 		if _, _, err := chunkstore.Identify(vfs.OS{}, dir); err == nil {
 			m.usedDrives++
-		} else if d, isNew := c.newDiskFor(dir); !isNew {
+			continue
+		}
+		d, isNew := c.newDiskFor(dir)
+		if !isNew {
 			m.absentDirs = append(m.absentDirs, dir)
-		} else if !d.owned {
+			continue
+		}
+		if !d.owned {
 			m.rootDisks = append(m.rootDisks, d)
+		}
+		if !slices.ContainsFunc(c.Node.StoreDirs, func(listed string) bool { return datadir.SameDir(listed, dir) }) {
+			m.readded = append(m.readded, dir)
 		}
 	}
 	if m.usedDrives > 0 { // the node keeps its identity, so each of those disks replaces a drive in a run of its own
 		for _, d := range m.rootDisks {
 			m.absentDirs = append(m.absentDirs, d.dir)
 		}
-		m.rootDisks = nil
+		m.rootDisks, m.readded = nil, nil
 	}
 }
 
