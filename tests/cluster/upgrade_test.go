@@ -84,3 +84,20 @@ func setMinVersion(t *testing.T, c *testcluster.Cluster, node int, v metadata.Ve
 	c.Must(os.WriteFile(path, b, 0o600))
 	return metadata.Version(had)
 }
+
+// Health no longer shows such a node, so the commands that need it must say how to get rid of it.
+func TestAMemberWithDeadDrivesIsNamedWithItsRemedy(t *testing.T) {
+	testtier.Gate(t)
+	c := startNodes(t, 4, smallScheme)
+	lost := nodeNamed(c, 1, 4)
+	c.Must(c.Stop(4))
+	c.Await("its drive is marked dead", func() error {
+		drive := nodeNamed(c, 1, 4).Stores[0]
+		_, err := c.Admin(1).DecideStore(t.Context(), admin.StoreDecision{Store: drive.ID, Duty: "dead", Version: drive.Version, NoRoom: true})
+		return err
+	})
+	c.Eventually("the refusal names the remedy", func() bool {
+		err := c.Admin(1).HoldUpgrade(t.Context(), false)
+		return err != nil && strings.Contains(err.Error(), "partctl node decommission "+lost.ID.String())
+	})
+}

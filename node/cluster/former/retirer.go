@@ -155,7 +155,7 @@ func checkReports(nodes []admin.Node) error {
 			return fmt.Errorf("%w: %s", errSilent, n.Name)
 		case n.RestoreHold:
 			return errHeld
-		case n.Heal.LostParts > 0:
+		case n.Heal.LostParts > 0 || n.Heal.LostPartsFault != "":
 			return errUnreadable
 		}
 	}

@@ -65,7 +65,7 @@ func canDowngrade(u admin.Upgrade) error {
 func (ra *Raiser) setHold(ctx context.Context, members []admin.UpgradeMember, hold bool) (done []admin.UpgradeMember, err error) {
 	for _, m := range members {
 		if setErr := ra.cfg.Member.SetUpgradeHold(ctx, m.ID, hold); setErr != nil {
-			err = errors.Join(err, fmt.Errorf("%w: %s: %w", admin.ErrUnavailable, m.Name, setErr))
+			err = errors.Join(err, fmt.Errorf("%w: %s: %w%s", admin.ErrUnavailable, m.Name, setErr, ra.adviseRemoval(m)))
 			continue
 		}
 		done = append(done, m)

@@ -95,6 +95,18 @@ func awaitsRetirement(former admin.NodeRef) string {
 		"all data is readable and no restore hold is active", former.Name, former.ID)
 }
 
+// adviseRemoval continues a message about a silent member whose drives are all marked dead. Health no longer shows such a
+// node, but it still has to confirm each version.
+func (ra *Raiser) adviseRemoval(m admin.UpgradeMember) string {
+	t, _ := ra.cfg.Registry.LocalTopology()
+	drives := slices.DeleteFunc(slices.Clone(t.Stores), func(d metadata.Drive) bool { return d.Node != m.ID })
+	inService := func(d metadata.Drive) bool { return t.DriveState(d.ID).State != metadata.DriveDead }
+	if m.Knows > 0 || len(drives) == 0 || slices.ContainsFunc(drives, inService) {
+		return ""
+	}
+	return fmt.Sprintf(`; the drives of %s are dead, so if it is permanently lost, run "partctl node decommission %s"`, m.Name, m.ID)
+}
+
 // survey asks every member for its release, the newest version that it supports (Knows), its minimum version
 // (MinimumVersion) and whether an operator has set the upgrade hold on it (Holds). Knows is 0 for a member that did not
 // respond. Former identities (see package former) are left out.
@@ -108,6 +120,11 @@ func (ra *Raiser) survey(ctx context.Context) admin.Upgrade {
 	})
 	slices.SortFunc(u.Members, func(a, b admin.UpgradeMember) int { return strings.Compare(a.Name, b.Name) })
 	u.Assess()
+	for _, m := range u.Members {
+		if u.Waits != "" {
+			u.Waits += ra.adviseRemoval(m)
+		}
+	}
 	if len(former) > 0 && u.Common() > u.Version && !u.Held() {
 		u.Waits = awaitsRetirement(ra.cfg.View.Ref(former[0]))
 	}
