@@ -45,7 +45,7 @@ func SetStartTimes(s *admin.Status, events []admin.Event) {
 // consecutive checks have not.
 const (
 	looksToBegin = 2
-	looksToEnd   = 6
+	looksToEnd   = 2 // a finding that returns any later has a new age
 )
 
 // Lasting distinguishes persistent findings from transient ones. It is not safe for concurrent use.

@@ -18,13 +18,13 @@ func TestWhatLastsBeginsAndEndsOnce(t *testing.T) {
 	}))
 	var told []string
 	for look, codes := range [][]string{
-		{"group_degraded"},                // began under another leader: nothing new
-		{"group_degraded", "node_slow"},   // once is chance
-		{"group_degraded"},                //
-		{"node_slow"},                     // and so is once again
-		{"node_slow", "group_degraded"},   // begins
-		{}, {}, {}, {}, {"node_slow"}, {}, // gone for less than a minute
-		{}, {}, {}, {}, {}, {}, {},
+		{"group_degraded"},              // began under another leader: nothing new
+		{"group_degraded", "node_slow"}, // once is chance
+		{"group_degraded"},              //
+		{"node_slow"},                   // and so is once again
+		{"node_slow", "group_degraded"}, // begins
+		{}, {"node_slow"},               // missing from only one check
+		{}, {}, {"node_slow"}, {"node_slow"}, // it returns with a new age
 	} {
 		var found []admin.Reason
 		for _, code := range codes {
@@ -38,7 +38,7 @@ func TestWhatLastsBeginsAndEndsOnce(t *testing.T) {
 			told = append(told, code+" ends "+string(rune('a'+look)))
 		}
 	}
-	want := []string{"node_slow begins e", "group_degraded ends k", "node_slow ends p"}
+	want := []string{"node_slow begins e", "group_degraded ends g", "node_slow ends i", "node_slow begins k"}
 	if !slices.Equal(told, want) {
 		t.Errorf("told %q, want %q", told, want)
 	}
