@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/vfs"
@@ -44,7 +45,30 @@ func At(dir string, user User) (d Disk, ok bool) {
 		return d, false
 	}
 	owner, _ := vfs.Owner(info)
-	return d, owner == 0 && d.check() == nil
+	mountinfo, err := os.ReadFile("/proc/self/mountinfo")
+	return d, err == nil && owner == 0 && isOwnFileSystem(string(mountinfo), d.Mount) && d.check() == nil
+}
+
+// isOwnFileSystem reports whether all that is mounted at dir is a whole file system or btrfs subvolume, and not on the device of the
+// root file system. Disk.check does not ask for that, because the volumes of a pod are bind mounts of directories.
+func isOwnFileSystem(mountinfo, dir string) (own bool) {
+	mounts := vfs.ParseMounts(mountinfo)
+	for _, m := range mounts {
+		if m.Mountpoint != dir {
+			continue
+		}
+		isSubvolume := m.FSType == "btrfs" && slices.Contains(strings.Split(m.VFSOptions, ","), "subvol="+m.Root)
+		if m.Root != "/" && !isSubvolume {
+			return false
+		}
+		for _, root := range mounts {
+			if root.Mountpoint == "/" && root.Major == m.Major && root.Minor == m.Minor {
+				return false
+			}
+		}
+		own = true
+	}
+	return own
 }
 
 // Stray returns an entry of the file system that neither mkfs nor an interrupted attempt has made, or "".
