@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// synonyms are words that other tools use, each with the names that partctl has for the same thing.
+// synonyms are words that other tools or earlier releases use, each with the names that partctl has for the same thing.
 var synonyms = []struct{ typed, names string }{
 	{"ls ll", "list status"},
 	{"add new make mk mb put", "create add put invite"},
@@ -18,7 +18,7 @@ var synonyms = []struct{ typed, names string }{
 	{"edit update set", "set update put"},
 	{"start", "run resume"},
 	{"stop", "pause ok-to-stop"},
-	{"disk disks", "drive"},
+	{"disk disks store stores", "drive"},
 	{"server servers host", "node"},
 	{"svcacct accesskey", "key"},
 	{"ilm", "lifecycle"},
@@ -28,7 +28,7 @@ var synonyms = []struct{ typed, names string }{
 
 const useS3Client = `To list, copy or delete objects, use the console or an S3 client, such as "aws s3" or "mc".`
 
-// habits are commands of mc and aws that have no command of the same shape in partctl.
+// habits are commands of mc, aws and earlier releases that have no command of the same shape in partctl. A slash leads into a group.
 var habits = []struct{ typed, command, note string }{
 	{"ls list", "bucket list", useS3Client},
 	{"rm delete remove", "bucket delete", useS3Client},
@@ -41,6 +41,16 @@ var habits = []struct{ typed, command, note string }{
 	{"undo", "object undelete", ""},
 	{"cp mv cat get put sync mirror find s3 s3api", "", useS3Client},
 	{"settings setting", "config list", `To show or change the settings of one machine, run "partd config" on it.`},
+	{"raft", "registry transfer", ""},
+	{"key/reseal", "key re-encrypt", ""},
+	{"repair/hurry", "repair full-speed", ""},
+	{"repair/yield", "repair low-priority", ""},
+	{"member/unwish", "member reset", ""},
+	{"member/leave", "member remove", ""},
+	{"member/promote", "node promote", ""},
+	{"member/demote", "node demote", ""},
+	{"member/replace", "node replace", `It also rebuilds the data. To move only the vote, run "partctl node promote NEW" and ` +
+		`"partctl member remove OLD".`},
 }
 
 const maxSuggestions = 4
@@ -64,17 +74,16 @@ func suggest(group *cobra.Command, words []string) (advice string) {
 // guess returns the commands that the words may stand for. It never runs them.
 func guess(group *cobra.Command, words []string) (found []*cobra.Command, note string) {
 	word := strings.ToLower(words[0])
-	if !group.HasParent() {
-		if slices.Contains([]string{"admin", "s3"}, word) && len(words) > 1 { // mc admin user add, aws s3 ls
-			return guess(group, words[1:])
-		}
-		for _, h := range habits {
-			if listed(h.typed, word) {
-				if found := descend(group, strings.Fields(h.command)); found != group {
-					return []*cobra.Command{found}, h.note
-				}
-				return nil, h.note
+	if !group.HasParent() && slices.Contains([]string{"admin", "s3"}, word) && len(words) > 1 { // mc admin user add, aws s3 ls
+		return guess(group, words[1:])
+	}
+	path := strings.Join(append(strings.Fields(group.CommandPath())[1:], word), "/")
+	for _, h := range habits {
+		if listed(h.typed, path) {
+			if found := descend(group.Root(), strings.Fields(h.command)); found.HasParent() {
+				return []*cobra.Command{found}, h.note
 			}
+			return nil, h.note
 		}
 	}
 	if group.Name() == "object" && listed("ls list rm delete cp get put", word) {
@@ -89,7 +98,7 @@ func guess(group *cobra.Command, words []string) (found []*cobra.Command, note s
 	found = inSubgroups(group, word) // partctl drain, for partctl node drain
 	abbreviates := func(sub *cobra.Command) bool { return strings.HasPrefix(sub.Name(), word) }
 	if len(found) == 0 && group.HasParent() && !slices.ContainsFunc(group.Commands(), abbreviates) {
-		found = inSubgroups(group.Parent(), word) // partctl member demote is no typo of partctl member remove
+		found = inSubgroups(group.Parent(), word) // a command of a neighboring group is no typo
 	}
 	if len(found) == 0 {
 		for _, sub := range misspelled(group, word) {

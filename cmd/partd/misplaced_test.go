@@ -56,6 +56,7 @@ func TestUnknownCommandsFailAndAreNamed(t *testing.T) {
 	testcli.OtherProgramsKnow(t, commandTree())
 	for line, says := range map[string]string{
 		"lifecycle list --bucket a": `run "partctl lifecycle"`, "config list": `run "partctl config list"`, "start --help": `"start"`,
+		"start": "systemctl start partstore", "run --data-dir data": `"partd serve"`,
 	} {
 		if status, _, stderr := partd(t, nil, strings.Fields(line)...); status != exitUsage || !strings.Contains(stderr, says) {
 			t.Errorf("%s: exit status %d, want %q in: %s", line, status, says, stderr)

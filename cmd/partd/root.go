@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/cliflag"
+	"github.com/partstore/partstore/internal/host/systemd"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/node/admin"
@@ -115,9 +116,13 @@ Exit status: 0 success, 1 error, 2 invalid command line, 4 refused as unsafe.`,
 }
 
 func noArgs(cmd *cobra.Command, args []string) error {
-	if len(args) > 0 {
-		return fmt.Errorf("%w: unexpected %s; see %q%s",
-			errUsage, cliflag.Names(cmd.Root()).Quote(args[0]), cmd.CommandPath()+" --help", cliflag.OtherProgram(cmd, args[0]))
+	if len(args) == 0 {
+		return nil
 	}
-	return nil
+	known, advice := cliflag.Names(cmd.Root()), cliflag.OtherProgram(cmd, args[0])
+	if !cmd.HasParent() && (args[0] == "start" || args[0] == "run") {
+		known = append(known, args[0])
+		advice = fmt.Sprintf("\nDid you mean %q? To start the installed service, run %q.", "partd serve", "systemctl start "+systemd.Unit)
+	}
+	return fmt.Errorf("%w: unexpected %s; see %q%s", errUsage, known.Quote(args[0]), cmd.CommandPath()+" --help", advice)
 }
