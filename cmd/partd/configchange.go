@@ -97,6 +97,11 @@ func (c *settingsChange) make(old []byte) ([]byte, error) {
 	}
 	c.changed = string(file) != string(old)
 	before, after := c.check(old), c.check(file)
+	for _, e := range c.edits {
+		if err := e.mistake(after.config.node); err != nil {
+			return nil, fmt.Errorf("%s was not changed: %w", c.path, err)
+		}
+	}
 	if after.values == nil { // nothing could be checked
 		before.errors = nil
 	}
@@ -255,6 +260,9 @@ func (c *settingsChange) cautions(before, after verdict) (warnings []string) {
 			whose = "the service"
 		}
 		warnings = append(warnings, addressCautions(v, before.values)...)
+		if err := c.edits[i].judgeProxies(); err != nil {
+			warnings = append(warnings, v.key+": "+err.Error())
+		}
 		if advice := clustersettings.CreationAdvice(v.key); advice != "" && after.hasCluster && c.edits[i].values != nil {
 			warnings = append(warnings, v.key+": "+advice)
 		}

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/internal/settingtype"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
@@ -33,15 +35,26 @@ func (c *serveConfig) noteRange(v value) {
 	}
 }
 
+// judgeProxies returns an error that wraps settingtype.ErrExtreme if the edit makes every address a trusted proxy.
+func (e edit) judgeProxies() error {
+	for _, text := range e.values {
+		if network, err := front.ParseNetwork(text); e.name == "trusted_proxies" && err == nil && network.Bits() == 0 {
+			return fmt.Errorf("%s %w, because any client that reaches the node directly can then forge its address; list only your proxies",
+				text, settingtype.ErrExtreme)
+		}
+	}
+	return nil
+}
+
 // checkRanges refuses a new value that is out of range. On a terminal, it asks before an extreme one, unless force is set.
 func checkRanges(cmd *cobra.Command, edits []edit, force bool) error {
 	var extremes []string
 	for _, e := range edits {
 		s, known := settingNamed(e.name)
-		if !known || len(e.values) != 1 {
+		if !known || len(e.values) == 0 {
 			continue
 		}
-		switch err := s.judge(e.values[0]); {
+		switch err := cmp.Or(s.judge(e.values[0]), e.judgeProxies()); {
 		case errors.Is(err, settingtype.ErrOutOfRange):
 			return fmt.Errorf("nothing was changed: %s: %w", s.key, err)
 		case err != nil:

@@ -38,6 +38,7 @@ func TestConfigSetChecksRanges(t *testing.T) {
 	}
 	for command, says := range map[string]string{
 		"scrub_period 1m": "1 minute is extreme", "gc_interval 1s": "Saved", "feed_bucket_limit 64KiB": "Saved", "zone a": "Saved",
+		"trusted_proxies 0.0.0.0/0": "0.0.0.0/0 is extreme", "trusted_proxies 10.0.0.1,::/0": "::/0 is extreme",
 	} {
 		path := writeFile(t, "out_grace: 10ms\n") // it blocks no other change
 		if status, out := change(t, path, "", strings.Fields("set "+command)...); status != exitDone || !strings.Contains(out, says) {
@@ -64,7 +65,7 @@ func TestConfigSetWritesTheCanonicalSpelling(t *testing.T) {
 		"gc_grace=30min": "30m", "scrub_period=7 days": "168h", "trust_clock=Enabled": "true", "peer_tls=disabled": "off",
 		"rebalance=enabled": "on", "s3_acl_headers=enabled": "enable", "backup_dir=disabled": "off", "backup_keep=010": "10",
 		"cors_origins=https://App.example/": "[https://app.example]", "heal_bandwidth=64 MiB/sec": "64MiB", "scheme=2 + 1": "2+1",
-		"max_upload_age=never": "never", "zone=enabled": "enabled",
+		"max_upload_age=never": "never", "zone=enabled": "enabled", "max_upload_idle=off": "never", "trust_clock=y": "true",
 	} {
 		path := writeFile(t, "")
 		key, _, _ := strings.Cut(assignment, "=")

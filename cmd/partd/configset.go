@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/secretarg"
 	"github.com/partstore/partstore/internal/settingtype"
 	"github.com/partstore/partstore/internal/textfile"
-	"github.com/partstore/partstore/internal/units"
+	"github.com/partstore/partstore/node/cluster/clustersettings"
 )
 
 const editHelp = `
@@ -164,17 +164,24 @@ func parseAssignments(args []string, stdin io.Reader, home string) (edits []edit
 // canonical returns values in the spelling that partd prints, which earlier releases read too. It leaves invalid ones as they are.
 func (s setting) canonical(values []string) []string {
 	text := value{setting: s, text: strings.Join(values, ",")}.canonicalWord()
-	if on, err := units.ParseBool(text); s.key == "backup_dir" && err == nil && !on {
+	if on, err := pathAsBool(text); s.key == "backup_dir" && err == nil && !on {
 		text = "off"
 	}
 	var c serveConfig
-	if s.Set(&c, text) != nil || s.Get(&c) == "" {
+	if s.Set(&c, text) != nil {
 		return values
 	}
-	if strings.HasPrefix(s.kind, "list") {
-		return settingtype.Items(s.Get(&c))
+	text = s.Get(&c)
+	if declared, err := clustersettings.Lookup(s.key); err == nil {
+		text = declared.Show(c.node.ClusterValues()) // it has a word for an empty value, such as never
 	}
-	return []string{s.Get(&c)}
+	switch {
+	case text == "":
+		return values
+	case strings.HasPrefix(s.kind, "list"):
+		return settingtype.Items(text)
+	}
+	return []string{text}
 }
 
 func readValue(stdin io.Reader) (string, error) {
@@ -216,7 +223,7 @@ func (e edit) parseValue(text string, isPath bool, home string) (values []string
 // absolute resolves a path, because the node has another working directory. It leaves words such
 // as "off" for interpret to accept or refuse.
 func absolute(path, home string) (string, error) {
-	if _, err := units.ParseBool(path); err == nil || slices.Contains([]string{"-", "stdout", "stderr"}, path) || filepath.IsAbs(path) {
+	if _, err := pathAsBool(path); err == nil || slices.Contains([]string{"-", "stdout", "stderr"}, path) || filepath.IsAbs(path) {
 		return path, nil
 	}
 	path, _, err := cliflag.ExpandHome(path, home)

@@ -154,7 +154,7 @@ func (v *value) checkLiteral() {
 // checkMeaning finds values that are valid, but rarely mean what they seem to.
 func (v *value) checkMeaning() {
 	_, notNumber := strconv.ParseInt(strings.TrimSpace(v.text), 10, 64)
-	on, notBool := units.ParseBool(v.text)
+	on, notBool := pathAsBool(v.text)
 	switch {
 	case v.key == "backup_dir" && v.text == "off":
 	case v.key == "backup_dir" && notBool == nil && !on && !exists(v.text):
@@ -179,6 +179,14 @@ func (v *value) checkMeaning() {
 			}
 		}
 	}
+}
+
+// pathAsBool is units.ParseBool for a text that may be a path. The letters y and n are file names there.
+func pathAsBool(text string) (bool, error) {
+	if letter := strings.ToLower(strings.TrimSpace(text)); letter == "y" || letter == "n" {
+		return false, strconv.ErrSyntax
+	}
+	return units.ParseBool(text)
 }
 
 func hasPort(address string) bool {

@@ -1,6 +1,7 @@
 package units
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -30,11 +31,12 @@ func ParseDateOrTime(text string) (time.Time, error) {
 	return ParseTime(text)
 }
 
-// ParseTimeOfDay accepts a whole minute of the day: "04:00", "4:00", "04:00:00", "4am" or "4:30 PM". Only the hour and the minute
-// of the result have a meaning.
+// ParseTimeOfDay accepts a whole minute of the day: "04:00", "4:00", "04:00:00", "0400", "4am", "4:30 PM", "noon" or "midnight".
+// Only the hour and the minute of the result have a meaning.
 func ParseTimeOfDay(text string) (time.Time, error) {
 	compact := strings.NewReplacer(" AM", "AM", " PM", "PM").Replace(strings.ToUpper(strings.TrimSpace(text)))
-	for _, layout := range []string{"15:04", time.TimeOnly, "3PM", "3:04PM", "3:04:05PM"} {
+	compact = cmp.Or(map[string]string{"MIDNIGHT": "00:00", "NOON": "12:00"}[compact], compact)
+	for _, layout := range []string{"15:04", "1504", time.TimeOnly, "3PM", "3:04PM", "3:04:05PM"} {
 		if t, err := time.Parse(layout, compact); err == nil && t.Equal(t.Truncate(time.Minute)) {
 			return t, nil
 		}

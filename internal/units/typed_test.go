@@ -22,6 +22,14 @@ func TestDurationsInWords(t *testing.T) {
 	}
 }
 
+func TestBooleansOfOneLetter(t *testing.T) {
+	for text, want := range map[string]bool{"y": true, "Y": true, "n": false, "N": false} {
+		if got, err := ParseBool(text); err != nil || got != want {
+			t.Errorf("ParseBool(%q) = %t, %v", text, got, err)
+		}
+	}
+}
+
 func TestParseCalendar(t *testing.T) {
 	for text, want := range map[string][2]int{"30d": {30, 0}, "2 Weeks": {14, 0}, "01 year": {0, 1}, "48h": {}, "1.5d": {}, "30": {}} {
 		if days, years := ParseCalendar(text); [2]int{days, years} != want {
@@ -69,7 +77,8 @@ func TestTimes(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"04:00": "04:00", "4:00": "04:00", "04:00:00": "04:00", "4am": "04:00", "4:30 PM": "16:30", "12am": "00:00",
-		"04:00:30": "", "24:00": "", "4": "", "4.30": "",
+		"04:00:30": "", "24:00": "", "4": "", "4.30": "", "130": "", "400": "", "2400": "", "0460": "",
+		"0400": "04:00", "2330": "23:30", "midnight": "00:00", "Noon": "12:00",
 	} {
 		if got, err := ParseTimeOfDay(text); (err != nil) != (want == "") || err == nil && got.Format("15:04") != want {
 			t.Errorf("ParseTimeOfDay(%q) = %v, %v; want %q", text, got, err, want)
@@ -102,7 +111,7 @@ func FuzzPrintedValuesAreReadBack(f *testing.F) {
 		_, errInt := ParseInt[int64](text)
 		_, errTime := ParseDateOrTime(text)
 		_, errTimeOfDay := ParseTimeOfDay(text)
-		if errInt == nil && (errTime == nil || errTimeOfDay == nil) {
+		if errInt == nil && (errTime == nil || errTimeOfDay == nil && len(strings.TrimSpace(text)) != len("0400")) {
 			t.Errorf("%q is both a number and a time", text)
 		}
 	})

@@ -63,12 +63,12 @@ func ParseBandwidth(text string) (int64, error) {
 	return ParseBytes(perSecond.ReplaceAllString(strings.TrimSpace(text), ""))
 }
 
-// ParseBool accepts true, yes, on, enabled and 1, and false, no, off, disabled and 0, in any letter case.
+// ParseBool accepts true, yes, y, on, enabled and 1, and false, no, n, off, disabled and 0, in any letter case.
 func ParseBool(text string) (bool, error) {
 	switch strings.ToLower(strings.TrimSpace(text)) {
-	case "true", "yes", "on", "enabled", "enable", "1":
+	case "true", "yes", "y", "on", "enabled", "enable", "1":
 		return true, nil
-	case "false", "no", "off", "disabled", "disable", "0":
+	case "false", "no", "n", "off", "disabled", "disable", "0":
 		return false, nil
 	}
 	return false, fmt.Errorf("%.64q is not a boolean: use true or false", text)

@@ -79,6 +79,8 @@ func checkOrigins(v *Values) error {
 	return nil
 }
 
+func checkNewOrigins(v *Values) error { return CheckNewCORSOrigins(v.CORSOrigins) }
+
 func checkSignatureV2(v *Values) error { return checkOnOrOff("s3_signature_v2", v.S3SignatureV2) }
 
 func checkRebalance(v *Values) error { return checkOnOrOff("rebalance", v.Rebalance) }

@@ -70,6 +70,12 @@ func TestNormalize(t *testing.T) {
 		"feed_bucket_limit=512": "", "heal_bandwidth=1250": "", "out_grace=10ms": "", "out_grace=1s": "1s", "feed_total_limit=64KiB": "64KiB",
 		"gc_grace=30min": "30m", "default_encryption=enabled": "true", "s3_acl_headers=Enable": "enable", "backup_keep=010": "10",
 		"cors_origins=https://A.test:443/,*": "https://a.test,*", "cors_origins=https://a.test/app": "",
+		"cors_origins=htps://a.test": "", "cors_origins=*,htttp://a.test": "", "cors_origins=ttps://a.test": "", "cors_origins=httpd://a": "",
+		"cors_origins=https://a.test:99999": "", "cors_origins=http://a:0": "", "cors_origins=http://a:65535": "http://a:65535",
+		"cors_origins=capacitor://a,chrome-extension://b,tauri://c,http://d:*": "capacitor://a,chrome-extension://b,tauri://c,http://d:*",
+
+		"max_upload_age=off": "never", "max_upload_idle=Disabled": "never", "max_upload_age=0": "", "max_upload_age=on": "",
+		"gc_grace=off": "", "scrub_period=off": "", "default_encryption=y": "true", "rebalance=n": "off",
 		"s3_max_put_size=1GiB": "", "queue_timeout=1h": "", "base_domains=" + strings.Repeat("a,", MaxValueLength): "",
 	} {
 		key, text, _ := strings.Cut(given, "=")
@@ -102,6 +108,16 @@ func TestAStoredValueOutOfRangeStillApplies(t *testing.T) {
 		t.Errorf("the limit is %d, %v", l.Get().FeedBucketLimit, err)
 	}
 	if err := l.Check(map[string]string{"feed_bucket_limit": "512", "gc_grace": "1h"}); err != nil {
+		t.Errorf("an unrelated change: %v", err)
+	}
+}
+
+func TestAStoredOriginWithAMistakeStillApplies(t *testing.T) {
+	l := New(Own{Values: Defaults()})
+	if err := l.SetCluster(map[string]string{"cors_origins": "htps://a.test,https://b.test"}); err != nil || len(l.Get().CORSOrigins) != 2 {
+		t.Errorf("the origins are %q, %v", l.Get().CORSOrigins, err)
+	}
+	if err := l.Check(map[string]string{"cors_origins": "htps://a.test,https://b.test", "gc_grace": "1h"}); err != nil {
 		t.Errorf("an unrelated change: %v", err)
 	}
 }

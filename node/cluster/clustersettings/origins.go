@@ -3,6 +3,7 @@ package clustersettings
 import (
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 )
 
@@ -27,6 +28,27 @@ func CheckCORSOrigins(origins []string) error {
 				`without a path, such as https://app.example.com`, origin)
 		case scheme == "http" && strings.HasSuffix(origin, ":80"), scheme == "https" && strings.HasSuffix(origin, ":443"):
 			return fmt.Errorf("invalid origin %q: remove the default port, because browsers do not send it", origin)
+		}
+	}
+	return nil
+}
+
+// nearHTTP matches http and https with letters missing, repeated or swapped, or with one wrong letter. Other schemes are valid,
+// because applications have their own, such as tauri and chrome-extension.
+var nearHTTP = regexp.MustCompile(`^(h[htps]{2,6}|t[ht]{1,2}ps?|(.ttp|h.tp|ht.p|htt.)s?|.https?|https?.)$`)
+
+// CheckNewCORSOrigins refuses the typing mistakes that CheckCORSOrigins accepts, because a node must start with them.
+func CheckNewCORSOrigins(origins []string) error {
+	for _, origin := range origins {
+		parts := originPattern.FindStringSubmatch(origin)
+		if parts == nil {
+			continue
+		}
+		if scheme, _, _ := strings.Cut(origin, ":"); scheme != "http" && scheme != "https" && nearHTTP.MatchString(scheme) {
+			return fmt.Errorf("cors_origins: invalid origin %q: write https:// or http://", origin)
+		}
+		if port, err := strconv.Atoi(parts[3]); err == nil && (port < 1 || port > 65535) {
+			return fmt.Errorf("cors_origins: invalid origin %q: use a port from 1 to 65535", origin)
 		}
 	}
 	return nil

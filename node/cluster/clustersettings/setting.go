@@ -16,6 +16,7 @@ import (
 
 	"github.com/partstore/partstore/internal/secretarg"
 	"github.com/partstore/partstore/internal/settingtype"
+	"github.com/partstore/partstore/internal/units"
 )
 
 // MaxValueLength limits the text of a cluster value, in bytes.
@@ -88,11 +89,19 @@ func (s Setting) Judge(text string) error {
 
 // Parse stores the value that text stands for in v. It checks only the syntax.
 func (s Setting) Parse(v *Values, text string) error {
-	if s.zero != "" && strings.EqualFold(strings.TrimSpace(text), s.zero) {
+	if s.meansZero(strings.TrimSpace(text)) {
 		s.Copy(v, &Values{})
 		return nil
 	}
 	return s.Set(v, text)
+}
+
+// meansZero also takes a word for false as "never". The number 0 is none, because it could mean "at once".
+func (s Setting) meansZero(text string) bool {
+	if on, err := units.ParseBool(text); s.zero == "never" && err == nil && !on && text != "0" {
+		return true
+	}
+	return s.zero != "" && strings.EqualFold(text, s.zero)
 }
 
 // Show returns the text of the setting's value in v.

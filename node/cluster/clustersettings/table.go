@@ -41,7 +41,7 @@ var table = []Setting{
 		field: text(func(v *Values) *string { return &v.QingStorZone }),
 	},
 	{
-		Key: "cors_origins", Kind: "list of origins", ChangesAnswers: true, zero: "none", check: checkOrigins,
+		Key: "cors_origins", Kind: "list of origins", ChangesAnswers: true, zero: "none", check: checkOrigins, strict: checkNewOrigins,
 		Help: "CORS origins, such as https://app.example.com, that the S3 API allows for STS, ListBuckets and buckets without CORS rules;" +
 			" * is a wildcard; at most 100; default: none",
 		field: origins(func(v *Values) *[]string { return &v.CORSOrigins }),
