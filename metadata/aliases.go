@@ -430,11 +430,11 @@ func ReadBlockedEncryption(document []byte) BlockedEncryption {
 	return objects.ReadBlockedEncryption(document)
 }
 
-// The types of a failure to copy a stub.
-type (
-	StubFailure  = objects.StubFailure
-	FailureCause = objects.FailureCause
-)
+// StubFailure says why the data of a stub could not be copied.
+type StubFailure = objects.StubFailure
+
+// FailureCause classifies a StubFailure.
+type FailureCause = objects.FailureCause
 
 // The values of FailureCause.
 const (
