@@ -241,5 +241,9 @@ func (r *Raft) slowness() time.Duration { return max(r.latency.now(), r.adaptive
 
 // stuck reports whether the current log append has taken so long that the disk counts as stuck.
 func (r *Raft) stuck() bool {
-	return r.latency.stuck(r.stretch(stuckTimeouts*r.cfg.HeartbeatTimeout, stuckAppends)) && !r.waitsForBusyDrive(r.latency.running())
+	return r.latency.stuck(r.stuckAfter()) && !r.waitsForBusyDrive(r.latency.running())
+}
+
+func (r *Raft) stuckAfter() time.Duration {
+	return r.stretch(stuckTimeouts*r.cfg.HeartbeatTimeout, stuckAppends)
 }

@@ -24,7 +24,8 @@ func (r *Raft) watchLeaderDisk() {
 		if voters, _ := r.otherVoters(); r.resigned() || !r.canElect(voters) {
 			return
 		}
-		if r.stuck() { // the transport is silent already, but would resume with the append
+		// The transport is silent already. A short silence costs no election, so wait until the others must have begun one.
+		if r.stuck() && r.latency.running() > r.stuckAfter()+2*r.adaptive.now() {
 			r.resign(term, "a write to the registry's log is stuck; check the drive of data_dir")
 			return
 		}

@@ -197,6 +197,23 @@ func TestALeaderWithAFailingDiskResigns(t *testing.T) {
 	}
 }
 
+func TestALeaderThatReportsAStuckAppendDoesNotStayLeader(t *testing.T) {
+	for pause := 2 * time.Second; pause <= 5*time.Second; pause += 250 * time.Millisecond {
+		t.Run(pause.String(), func(t *testing.T) {
+			runFaultyWorld(t, 3, func(t *testing.T, w *faultyWorld) {
+				drive := w.of(w.lead.node.id)
+				time.Sleep(pause % time.Second) // so that the leader's checks fall at different points
+				drive.takes.Store(int64(pause))
+				time.AfterFunc(200*time.Millisecond, func() { drive.takes.Store(0) })
+				w.serve(w.others, 100)
+				if term, leads := w.lead.leads(); leads && term == w.term && len(drive.reasons) > 0 {
+					t.Errorf("it still leads after it reported: %s", <-drive.reasons)
+				}
+			})
+		})
+	}
+}
+
 // The first append raises the limit from which the second counts as stuck. A third would begin too late.
 func TestALeaderResignsInTimeIfItsAppendsGetSlower(t *testing.T) {
 	runFaultyWorld(t, 3, func(_ *testing.T, w *faultyWorld) {
