@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
@@ -138,7 +137,7 @@ func TestAStartDoesNotTakeAnUnreadableMirrorForNone(t *testing.T) {
 			var failures atomic.Int32
 			c := newCluster(t, 1, func(cfg *Config) {
 				mirrorIn(cfg, "")
-				cfg.Timeout = 2 * time.Second
+				cfg.Timeout = DefaultTimeout
 				cfg.Mirrors.Dirs = func() []string { return dirs }
 				cfg.openMirrorLog = journal.OpenFile
 				cfg.mirrorFS = errorfs.Wrap(cfg.withDefaults().fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
