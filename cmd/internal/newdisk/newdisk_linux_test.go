@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestOnlyAFileSystemOfItsOwnIsADisk(t *testing.T) {
@@ -27,10 +29,11 @@ func TestOnlyAFileSystemOfItsOwnIsADisk(t *testing.T) {
 }
 
 func TestABindMountIsGivenOnlyOnRequest(t *testing.T) {
+	testtier.Gate(t) // it needs root
 	mount := func(source, kind string, flags uintptr, options string) string {
 		dir := t.TempDir()
 		if err := syscall.Mount(source, dir, kind, flags, options); err != nil {
-			t.Skipf("cannot mount: %v", err)
+			t.Fatalf("cannot mount: %v", err)
 		}
 		t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
 		return dir
