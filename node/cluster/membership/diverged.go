@@ -32,6 +32,7 @@ import (
 // divergedNodes records the other nodes that have reported a diverged registry, each with the generation of its
 // diverged copy. A generation is a number that rises each time a node discards its copy of the registry.
 type divergedNodes struct {
+	saving      sync.Mutex // keeps an older list from overwriting a newer one
 	mu          sync.Mutex
 	generations map[layout.NodeID]metadata.Generation
 	repeated    map[layout.NodeID]bool // the node has reported since this process started
@@ -53,6 +54,15 @@ func (d *divergedNodes) list(cluster layout.ClusterID) (all []datadir.DivergedCo
 		all = append(all, datadir.DivergedCopy{Cluster: cluster, Node: node, Generation: d.generations[node]})
 	}
 	return all
+}
+
+// add records a report, and returns false if this process has heard it before.
+func (d *divergedNodes) add(node layout.NodeID, generation metadata.Generation) (isNew bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	isNew = d.generations[node] != generation || !d.repeated[node]
+	d.generations[node], d.repeated[node] = generation, true
+	return isNew
 }
 
 // withdraw drops a report from before this process started.
@@ -92,15 +102,25 @@ func (a *Agent) announceDiverged(ctx context.Context) {
 	}
 }
 
-// HandleDiverged records another node's report that its registry has diverged.
+// HandleDiverged records and saves another node's report that its registry has diverged.
 func (a *Agent) HandleDiverged(_ context.Context, from layout.NodeID, notice divergedNotice) (struct{}, error) {
-	a.diverged.mu.Lock()
-	defer a.diverged.mu.Unlock()
-	if a.diverged.generations[from] != notice.Generation || !a.diverged.repeated[from] {
+	if a.diverged.add(from, notice.Generation) {
 		a.cfg.Logger.Error("a node's registry has diverged; until you choose which copy to keep, requests for missing objects get 503 and no chunks are deleted", "peer", from)
 	}
-	a.diverged.generations[from], a.diverged.repeated[from] = notice.Generation, true
+	a.saveDiverged()
 	return struct{}{}, nil
+}
+
+// saveDiverged stores the reports if they have changed. KeepDiverged retries after a failure.
+func (a *Agent) saveDiverged() {
+	a.diverged.saving.Lock()
+	defer a.diverged.saving.Unlock()
+	saved := a.cfg.Dir.Identity()
+	if now := a.diverged.list(saved.Cluster); !slices.Equal(now, saved.Diverged) {
+		if err := a.cfg.Dir.Update(func(id *datadir.Identity) { id.Diverged = now }); err != nil {
+			a.cfg.Logger.Warn("cannot save which registries have diverged; will retry", "err", err)
+		}
+	}
 }
 
 // Diverged returns an error that wraps metadata.ErrOtherHistory if this node is quarantined, or if another member
@@ -129,12 +149,11 @@ func (mb *Member) Diverged() error {
 	return nil
 }
 
-// KeepDiverged saves the reports until ctx ends. It drops a saved report once its node makes a linearizable read, as it
+// KeepDiverged updates the saved reports until ctx ends. It drops one once its node makes a linearizable read, as it
 // does after an operator has put the right data directories back.
 func (mb *Member) KeepDiverged(ctx context.Context) error {
 	return tick.Every(ctx, divergedInterval, func() error {
-		saved := mb.cfg.Dir.Identity()
-		for _, c := range saved.Diverged {
+		for _, c := range mb.cfg.Dir.Identity().Diverged {
 			asking, cancel := context.WithTimeout(ctx, calls.StatusTimeout)
 			if _, err := calls.Ask[metadata.Members](asking, mb.cfg.Calls, c.Node, peer.ServiceMembers, struct{}{}); err == nil {
 				mb.diverged.withdraw(c.Node)
@@ -142,11 +161,7 @@ func (mb *Member) KeepDiverged(ctx context.Context) error {
 			cancel()
 		}
 		_ = mb.Diverged() // drops the reports that have expired
-		if now := mb.diverged.list(saved.Cluster); !slices.Equal(now, saved.Diverged) {
-			if err := mb.cfg.Dir.Update(func(id *datadir.Identity) { id.Diverged = now }); err != nil {
-				mb.cfg.Logger.Warn("cannot save which registries have diverged; will retry", "err", err)
-			}
-		}
+		mb.saveDiverged()
 		return nil
 	})
 }
