@@ -45,6 +45,7 @@ func TestANightOnCall(t *testing.T) {
 	s := startSite(t)
 	s.furnish(t)
 	s.useAndMisuseSecrets(t)
+	t.Log(s.run("partctl node demote node4 --wait 2m")) // with a voter down, the cluster would tolerate no further failure
 	must(t, s.Stop(4))
 	t.Run("the manual's questions are answered", s.answersQuestions)
 	t.Run("a bundle has no names unless they are wanted", s.bundleHidesNames)

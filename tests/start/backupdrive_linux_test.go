@@ -117,6 +117,7 @@ func TestAFullBackupDriveRecoversAndKeepsAGoodBackup(t *testing.T) {
 
 	// Now it cannot be restored, so it goes although it is the newest. The drive has no byte left.
 	flip(t, filepath.Join(dir, "3.json"), "sealing_keys")
+	flip(t, filepath.Join(dir, "3.json.copy"), "sealing_keys")
 	for i := range 8 {
 		root.ok(http.MethodDelete, fmt.Sprint("/objects/large", i), "")
 	}
