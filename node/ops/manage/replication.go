@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -23,6 +24,7 @@ const (
 	confirmSyncTimeout = 2 * time.Second
 	confirmTimeout     = 8 * time.Second
 	confirmsAtOnce     = 64
+	confirmedRuleBytes = metadata.MaxRulesSize // of those that run at once; each holds its rules several times
 )
 
 // resumeTimeout limits the wait for one replica when a feed is resumed.
@@ -62,14 +64,21 @@ func (o *Operator) confirmFeeds(ctx context.Context, bucket string, wanted func(
 	defer cancel()
 	var g errgroup.Group
 	g.SetLimit(confirmsAtOnce)
+	ruleBytes := semaphore.NewWeighted(confirmedRuleBytes)
 	for i, c := range all {
 		switch d := &s.Consumers[i]; {
 		case d.State != admin.FeedIdle || !replicates(c.Consumer) || d.BucketDeleted || !wanted(*d):
 		case behind != nil:
 			d.State, d.LastError = admin.FeedFailing, "cannot confirm that this node is up to date: "+behind.Error()
 		default:
+			consumer, err := o.loadRules(ctx, c.Consumer, ruleBytes)
+			if err != nil {
+				d.State, d.LastError = admin.FeedFailing, err.Error()
+				continue
+			}
 			g.Go(func() error {
-				d.State, d.LastError = o.confirmIdle(ctx, c.Consumer)
+				defer ruleBytes.Release(int64(len(consumer.Rules)))
+				d.State, d.LastError = o.confirmIdle(ctx, consumer)
 				return nil
 			})
 		}
@@ -89,11 +98,19 @@ func (o *Operator) mayReplicate(bucket string) bool {
 
 func replicates(c metadata.Consumer) bool { return c.Kind == metadata.ConsumerReplication }
 
-func (o *Operator) confirmIdle(ctx context.Context, c metadata.Consumer) (state, problem string) {
+// loadRules returns c with its rules, once it has acquired their size from ruleBytes.
+func (o *Operator) loadRules(ctx context.Context, c metadata.Consumer, ruleBytes *semaphore.Weighted) (metadata.Consumer, error) {
 	c, err := o.Registry.WithRules(c)
 	if err != nil {
-		return admin.FeedFailing, err.Error()
+		return c, err
 	}
+	if err := ruleBytes.Acquire(ctx, int64(len(c.Rules))); err != nil {
+		return c, fmt.Errorf("no time was left to ask this destination, because others answer slowly: %w", err)
+	}
+	return c, nil
+}
+
+func (o *Operator) confirmIdle(ctx context.Context, c metadata.Consumer) (state, problem string) {
 	switch current, err := o.NewSyncer().Confirm(ctx, c); {
 	case errors.Is(err, replica.ErrDiverged):
 		return admin.FeedDiverged, err.Error()
