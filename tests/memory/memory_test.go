@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/partstore/partstore/internal/test/testtier"
 )
@@ -77,7 +78,7 @@ func TestRequestsHoldOnlyWhatTheyReserve(t *testing.T) {
 			return
 		}
 		for try := 0; try < tries && len(suspects) > 0; try++ {
-			s.measure(rows, suspects)
+			s.measure(rows, suspects, time.Duration(try)*time.Second/2)
 		}
 		for _, r := range rows {
 			if u, ok := suspects[r]; ok {
@@ -87,8 +88,9 @@ func TestRequestsHoldOnlyWhatTheyReserve(t *testing.T) {
 	}
 }
 
-// measure sends the requests again, and removes each suspect that stays within its limit.
-func (s *store) measure(rows []*row, suspects map[*row]usage) {
+// measure sends the requests again, and removes each suspect that stays within its limit. The pause before a suspect lets the
+// background work of earlier requests end, which would otherwise disturb every try alike.
+func (s *store) measure(rows []*row, suspects map[*row]usage, pause time.Duration) {
 	for part := range sections(rows) {
 		if !slices.ContainsFunc(part, func(r *row) bool { return suspects[r] != usage{} }) {
 			continue
@@ -100,6 +102,7 @@ func (s *store) measure(rows []*row, suspects map[*row]usage) {
 				send()
 				continue
 			}
+			time.Sleep(pause)
 			switch u := heldBy(send, s.Node(1).ReservedMemory); {
 			case u.unreserved() <= r.limit(s.size):
 				delete(suspects, r)
